@@ -156,6 +156,7 @@ struct Health {
   lagMs @22 :UInt32;         # as in Performed
   workingReplicas @23 :List(UInt32); # their late answers say nothing about their distance
   memorySettings @24 :List(Facts.ReplicaFacts.MemorySetting); # of this node's replica
+  leaderBallot @25 :import "paxos.capnp".Ballot; # of `leader`; null from release 1.0
 }
 
 struct ProbeRound {

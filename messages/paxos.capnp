@@ -103,4 +103,11 @@ struct Envelope {
   to @1 :UInt32;             # the node of the acceptor or replica
   ackOffset @2 :UInt64;      # for the flow control between the leader and that role
   hops @3 :UInt8;            # the links that the message has crossed, including this one
+  sender @4 :UInt32;         # the node at the start of this link
+  sentAtMs @5 :UInt64;       # by the monotonic clock of that node
+}
+
+struct SlowRelay {
+  # Interceptor to all interceptors: the envelopes of this node arrive late, so give it no values to pass on (slow_relays.hpp).
+  node @0 :UInt32;
 }

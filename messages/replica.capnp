@@ -51,6 +51,7 @@ struct Performed {
   engineChoice @14 :UInt32;  # with `engineVersion`: the engine_choice in use (versions.hpp)
   engineVersion @15 :UInt32;
   memorySettings @16 :List(Facts.ReplicaFacts.MemorySetting); # up to a second old
+  leaderBallot @17 :import "paxos.capnp".Ballot; # of `leader`; null from release 1.0
 }
 
 struct Raise {

@@ -180,6 +180,7 @@ CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Alive>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::SessionOwners>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::Envelope>) )
 CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::OperationReport>) )
+CAF_ADD_TYPE_ID(synod, (synod::message<synod::schema::SlowRelay>) )
 
 CAF_ADD_ATOM(synod, synod, perform_atom, "perform")     // to a client actor
 CAF_ADD_ATOM(synod, synod, query_atom, "query")         // to a client actor
@@ -340,7 +341,8 @@ using gateway_actor = role_actor::extend<caf::reacts_to<message<schema::Opened>>
 using learner_actor = caf::typed_actor<caf::reacts_to<decision_atom, message<schema::Pvalue>, uint64_t>>;
 
 /// Passes a p2a or a decision on. Every `synod::interceptor` handles this message, which has no sender.
-using relay_actor = caf::typed_actor<caf::reacts_to<message<schema::Envelope>, message<schema::Pvalue>>>;
+using relay_actor = caf::typed_actor<caf::reacts_to<message<schema::Envelope>, message<schema::Pvalue>>,
+                                     caf::reacts_to<message<schema::SlowRelay>>>;
 
 /// Manages the roles of one node, and connects them with the roles of other nodes.
 using node_actor =

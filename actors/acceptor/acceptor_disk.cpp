@@ -208,7 +208,11 @@ void acceptor::send_p2b(const pending_replies::vote& outgoing) {
   for (unsigned i = 0; i < slots.size(); ++i) {
     slots.set(i, outgoing.slots[i]);
     history_.durable(outgoing.slots[i], outgoing.under, now_ms);
-    hooks().report(paxos_event::voted, outgoing.under, outgoing.slots[i]);
+    if (hooks().wants(paxos_event::voted)) [[unlikely]] {
+      auto* kept = accepted().find(outgoing.slots[i]);
+      hooks().report(paxos_event::voted, outgoing.under, outgoing.slots[i],
+                     kept && kept->under == outgoing.under ? kept->pvalue : message<schema::Pvalue>{});
+    }
   }
   reply->setFull(disk_space_.full());
   reply->setWallClock(now_ms);

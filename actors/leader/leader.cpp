@@ -185,6 +185,7 @@ std::optional<std::string_view> leader::cannot_propose_now(const active& leading
 void leader::start_election(const elections::cause& why) {
   step_down();
   ballot_ = elections_.start(why, running_time());
+  hooks().report(paxos_event::scout_started, ballot_, elections_.decided_below());
   state_ = candidate{start_scout(ballot_, elections_.decided_below(), 0)};
   update_fitness(); // The first heartbeat makes the acceptors refuse the pre-votes of other leaders.
 }
@@ -234,7 +235,6 @@ void leader::step_down(paxos_event::kind cause) {
 // -- scouts and commanders ----------------------------------------------------
 
 leader::running_scout leader::start_scout(ballot under, slot_number first, slot_number end) {
-  hooks().report(paxos_event::scout_started, under, first);
   running_scout running;
   running.number = ++scouts_;
   running.scout = spawn<scout>(environment_, leader_actor{this}, peers_, scout::task{running.number, under, first, end});
@@ -247,7 +247,7 @@ void leader::start_commander(active& leading, slot_number slot, const message<sc
   auto pvalue = under_ballot(ballot_, proposal, leading.decided.below());
   history_.proposed(slot, ballot_, pvalue->getProposer(), environment_->wall_clock_ms());
   send_leased(leading.lease.raise_limit(slot + 1));
-  hooks().report(paxos_event::commander_started, ballot_, slot);
+  hooks().report(paxos_event::commander_started, ballot_, slot, pvalue);
   auto commander = spawn<synod::commander>(environment_, leader_actor{this}, peers_, pvalue);
   defer_p2a(leading, pvalue);
   auto fresh = leading.proposals.insert(slot, std::move(pvalue), std::move(commander), running_time());
@@ -321,11 +321,11 @@ void leader::on_decided(const decided& decision) {
                   decision.under.round, decision.under.leader);
   leading->decided_at = running_time();
   auto took = std::chrono::duration_cast<thrifty_quorum::duration>(leading->decided_at - proposed->since);
+  hooks().report(paxos_event::decided, ballot_, decision.slot, proposed->pvalue);
   leading->proposals.erase(decision.slot);
   if (!leading->waiting.empty())
     leading->waiting.erase(decision.slot);
   ++decisions_;
-  hooks().report(paxos_event::decided, ballot_, decision.slot);
   commander_times_.add(took);
   history_.decided(decision.slot, environment_->wall_clock_ms());
   if (leading->decided.insert(decision.slot)) { // A repeated decision does not count as progress.
@@ -374,6 +374,7 @@ void leader::on_decide_again(const message<schema::DecideAgain>& request) {
     send_exit(leading->recovery_scout.scout, caf::exit_reason::user_shutdown);
   events_.changed("recovering slots", "a replica or an acceptor lacks them",
                   {{"first_slot", range->first}, {"end_slot", range->second}});
+  hooks().report(paxos_event::recovery_started, ballot_, range->first);
   leading->recovery_scout = start_scout(ballot_, range->first, range->second);
 }
 
@@ -392,7 +393,7 @@ void leader::on_recovered(active& leading, adopted& result) {
     return events_.ignored("adopted", "the scout was abandoned", {{"scout", result.scout}});
   mark_rare<"leader: decides slots again">();
   events_.changed("deciding slots again", "a quorum reported its pvalues", {{"first_slot", result.first_slot}});
-  hooks().report(paxos_event::adopted, ballot_, result.first_slot);
+  hooks().report(paxos_event::recovered, ballot_, result.first_slot);
   leading.recovery_scout = {};
   for (auto& [slot, pvalue] : leading.recovery.finish(std::move(result), leading.first_slot, leading.decided))
     if (!leading.proposals.contains(slot) && leading.is_promised_by(peers_->configuration_of(slot)))

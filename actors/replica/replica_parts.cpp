@@ -485,6 +485,7 @@ message<schema::Performed> replica::progress_report() const {
   performed->setLagMs(condition_.lag_ms(condition_facts(now)));
   performed->setHasLeader(leader_.is_alive(now));
   performed->setLeader(leader_.node().value_or(0));
+  write(leader_.adopted().value_or(ballot{}), performed->initLeaderBallot());
   if (snapshots_.loader().awaits_state()) {
     performed->setLoadedPercent(static_cast<uint8_t>(snapshots_.loader().percent()));
     return performed.finish();

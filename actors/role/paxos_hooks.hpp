@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/paxos_event.hpp"
+#include "synod/messages/batch.hpp"
 
 #include <caf/all.hpp>
 
@@ -16,7 +17,7 @@ class paxos_hooks {
 public:
   class event_sink {
   public:
-    /// Runs within a step of a built-in role, so it must not call a user's code. `node` and `number` are not set.
+    /// Runs within a step of a built-in role, so it must not call a user's code. `node`, `number` and `time` are not set.
     virtual void on_event(const paxos_event& event) = 0;
 
   protected:
@@ -50,10 +51,12 @@ public:
 
   // -- for the built-in roles
 
-  void report(paxos_event::kind what, ballot under, slot_number slot = 0) const {
-    if (wanted_kinds_ >> what & 1) [[unlikely]]
-      for (auto* sink : sinks_)
-        sink->on_event({.what = what, .under = under, .slot = slot});
+  bool wants(paxos_event::kind what) const { return wanted_kinds_ >> what & 1; }
+  /// `pvalue` may be null.
+  void report(paxos_event::kind what, ballot under, slot_number slot = 0, const message<schema::Pvalue>& pvalue = {}) const {
+    if (wants(what)) [[unlikely]]
+      for (auto digest = pvalue ? fingerprint(pvalue->getValue()) : 0; auto* sink : sinks_)
+        sink->on_event({.what = what, .under = under, .slot = slot, .digest = digest});
   }
 
   /// Sends one of the paper's messages or its reminder in the name of `sender`, for a scout or commander.

@@ -165,6 +165,8 @@ int simulate(const registry& known, program_options given, int argc, char** argv
       return bad_arguments("the fault 'releases' needs an earlier release; set workload::earlier");
     std::cerr << "note: upgrades are not simulated, because workload::earlier names no release" << std::endl;
   }
+  if (given.first_run.user_workload) // Exits after a wrong option, which each run would report again.
+    draw(given.first_run, known);
   if (given.views)
     return serve_view(given.first_run, known, given.known_stories, given.http_port);
   if (!given.trace_file.empty())
@@ -186,13 +188,13 @@ int run_simulator(const registry& known, int argc, char** argv) {
   if (!known.machine(cluster{}.state_machine) || !known.role("gateway"))
     return bad_arguments("without a workload, the registry needs synod::with_store and synod::with_gateway");
   run_options options;
-  options.program = std::filesystem::path{argv[0]}.filename();
+  options.program = argv[0];
   return simulate(known, {options, paper_scenarios()}, argc, argv);
 }
 
 int run_simulator(const registry& known, const workload& user_workload, int argc, char** argv) {
   run_options options;
-  options.program = std::filesystem::path{argv[0]}.filename();
+  options.program = argv[0];
   options.user_workload = &user_workload;
   if (!known.machine(user_workload.machine))
     return bad_arguments("the registry has no state machine '" + user_workload.machine + "'");

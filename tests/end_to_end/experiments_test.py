@@ -4,6 +4,7 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import time
 
@@ -113,3 +114,25 @@ def test_one_value_stays_chosen_when_all_nodes_are_killed(start):
     cluster.kill(*"abc")
     cluster.start(*others)
     wait_until(lambda: all(cluster.logged(name, "the value %s is" % value) == 2 for name in others), "the same value again", 60)
+
+
+def test_a_removed_role_needs_no_directory_and_verify_finds_a_destroyed_value(serving):
+    cluster = serving(on_nodes(dict.fromkeys("abc", EVERY_ROLE + ["voter"])))
+    cluster.client("a").retry("SET", "k", "kept")
+    cluster.kill(*"abc")
+    value = pathlib.Path(cluster.data("a"), "voter/memory")
+    value.write_bytes(bytes(value.stat().st_size))
+    found = subprocess.run([BIN + "/synod-ctl", "verify", cluster.data("a")], capture_output=True, text=True)
+    assert found.returncode == 1 and "PROBLEM: voter: " in found.stdout
+
+    cluster.layout = dict.fromkeys("abc", EVERY_ROLE)
+    cluster.write_config(cluster.config, cluster.layout)
+    for name in "abc":
+        shutil.rmtree(cluster.data(name) + "/voter")
+    cluster.start(*"abc")
+    assert cluster.client("c").retry("GET", "k") == b"kept"
+
+
+def test_a_wrong_option_of_a_simulated_role_gets_one_line():
+    status, output = simulate("build/experiments sim one-value 0 2 --runs=20")
+    assert status == 2 and len(output.splitlines()) == 1 and "promises" in output

@@ -136,10 +136,18 @@ void embedding::name_group_in_log(const cluster& config) {
     make_log = [plain = make_log, group = *config.group](auto& node) { return plain(fmt::format("{}/{}", node, group)); };
 }
 
-void embedding::watch_leader(std::function<void(const std::optional<std::string>&)> on_leader) {
-  hooks_.process_options.service.report_leader = [this, notify = std::move(on_leader)](const std::string& node) {
+void embedding::end_at_removal() {
+  auto& leave = hooks_.process_options.service.leave;
+  leave = [this, of_program = leave] {
+    of_program();
+    note_end(std::nullopt);
+  };
+}
+
+void embedding::watch_leader(std::function<void(const std::optional<leader_info>&)> on_leader) {
+  hooks_.process_options.service.report_leader = [this, notify = std::move(on_leader)](auto& leader) {
     try {
-      notify(node.empty() ? std::nullopt : std::optional{node});
+      notify(leader);
     } catch (...) {
       log_of("synod")->error("on_leader has thrown: {}", text_of(std::current_exception()));
     }

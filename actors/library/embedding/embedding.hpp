@@ -44,8 +44,10 @@ public:
 
   /// Makes each line of the log name the group, if `config` is one. Call it before `start`.
   void name_group_in_log(const cluster& config);
+  /// Makes `wait` return after the node's removal, also with hooks. Call it before `start`.
+  void end_at_removal();
   /// See `node_options::on_leader`. Call it before `start`.
-  void watch_leader(std::function<void(const std::optional<std::string>&)> on_leader);
+  void watch_leader(std::function<void(const std::optional<leader_info>&)> on_leader);
   /// Creates the process and calls `start_nodes`, which throws or returns an error if it fails. Then cleans up and throws
   /// `start_error`.
   void start(std::shared_ptr<const cluster> config, const std::function<caf::error(process&)>& start_nodes);

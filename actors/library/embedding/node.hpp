@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/library/typed_client.hpp"
+#include "synod/actors/role/leader_info.hpp"
 
 #include <filesystem>
 
@@ -38,10 +39,10 @@ struct node_options : embedding_options {
   std::filesystem::path secret_file{};    ///< overrides `secret-file` of the cluster file
   /// The node's constructor only writes a snapshot of its database for `synod-ctl restore`, and then exits the process.
   bool exports_state = false;
-  /// Called with the name of the leading node when that is known or changes, and with `nullopt` when this node has lost its
-  /// leader. The name may be outdated, and short terms may be skipped, so use a singleton for exclusive work. The function runs
+  /// Called with the leader when it is known or its ballot changes, and with `nullopt` when this node has lost its
+  /// leader. The report may be outdated, and short terms may be skipped, so use a singleton for exclusive work. The function runs
   /// in the loop's thread, possibly before the node's constructor returns, and must not wait. An exception is logged.
-  std::function<void(const std::optional<std::string>& node)> on_leader{};
+  std::function<void(const std::optional<leader_info>& leader)> on_leader{};
   /// Installs handlers for the fatal signals that have none, such as SIGSEGV and SIGABRT. They name the command that has crashed.
   /// Without them, the cluster fails such a command only after its second crash.
   bool handles_crashes = false;

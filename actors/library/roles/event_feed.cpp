@@ -4,8 +4,8 @@
 
 namespace synod {
 
-event_feed::event_feed(role_lifecycle_ptr role, paxos_hooks& hooks, node_id node)
-  : hooks_{hooks}, node_{node}, waiting_{std::move(role), [](auto& next) { next.first->deliver(next.second); }} {}
+event_feed::event_feed(role_lifecycle_ptr role, const role_context& context)
+  : context_{context}, waiting_{std::move(role), [](auto& next) { next.first->deliver(next.second); }} {}
 
 void event_feed::add(const std::vector<paxos_event::kind>& kinds, callback deliver) {
   uint32_t mask = 0;
@@ -16,13 +16,27 @@ void event_feed::add(const std::vector<paxos_event::kind>& kinds, callback deliv
 }
 
 void event_feed::on_event(const paxos_event& event) {
+  constexpr int64_t warning_interval_us = 10'000'000;
+  auto now_us = context_.environment->wall_clock_us();
+  auto numbered = event;
+  numbered.node = context_.self.node;
+  numbered.time += std::chrono::microseconds{now_us};
   for (auto& to : observers_) {
     if ((to.kinds >> event.what & 1) == 0)
       continue;
-    ++to.events;
-    if (waiting_.size() < basic_role::max_waiting_events)
-      waiting_.push({&to, {event.what, node_, to.events, event.under, event.slot}});
+    numbered.number = ++to.events;
+    if (waiting_.size() < basic_role::max_waiting_events) {
+      waiting_.push({&to, numbered});
+    } else if (++dropped_; now_us >= next_warning_us_) {
+      next_warning_us_ = now_us + warning_interval_us;
+      context_.environment->log().warn("role {} handles the events of Paxos too slowly, so some are dropped: dropped={}",
+                                       context_.role, dropped_);
+    }
   }
+}
+
+void event_feed::describe(status_entries& to) const {
+  to.counter("events dropped", dropped_, "Events of Paxos that this role has missed, because too many were waiting");
 }
 
 } // namespace synod

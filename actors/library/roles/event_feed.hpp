@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/library/roles/callback_queue.hpp"
-#include "synod/actors/role/paxos_hooks.hpp"
+#include "synod/actors/role/definition.hpp"
 
 namespace synod {
 
@@ -13,11 +13,12 @@ class event_feed final : paxos_hooks::event_sink {
 public:
   using callback = std::function<void(const paxos_event&)>;
 
-  /// Requires that the role has started. `hooks` must outlive this object.
-  event_feed(role_lifecycle_ptr role, paxos_hooks& hooks, node_id node);
+  /// Requires that the role has started. `context` must outlive this object.
+  event_feed(role_lifecycle_ptr role, const role_context& context);
   ~event_feed() { hooks_.remove_sink(*this); }
 
   void add(const std::vector<paxos_event::kind>& kinds, callback deliver);
+  void describe(status_entries& to) const;
 
 private:
   struct observer {
@@ -28,8 +29,10 @@ private:
 
   void on_event(const paxos_event& event) override;
 
-  paxos_hooks& hooks_;
-  node_id node_;
+  const role_context& context_;
+  paxos_hooks& hooks_ = context_.environment->hooks();
+  uint64_t dropped_ = 0;
+  int64_t next_warning_us_ = 0;
   std::deque<observer> observers_; // A callback may add an observer.
   callback_queue<std::pair<const observer*, paxos_event>> waiting_;
 };

@@ -62,8 +62,34 @@ void interception::on_envelope(schema::Envelope::Reader envelope, const message<
   next.to = envelope.getTo();
   next.sender = handle_of(next.from, "leader");
   next.receiver = handle_of(next.to, envelope.getIsDecision() ? "replica" : "acceptor");
-  next.hops = envelope.getHops();
+  next.hops = std::max<uint8_t>(1, envelope.getHops());
+  measure_delay(envelope, pvalue);
   divert(std::move(next));
+}
+
+/// The leader's uplink is meant to be full, so its envelopes do not count.
+void interception::measure_delay(schema::Envelope::Reader envelope, const message<schema::Pvalue>& pvalue) {
+  constexpr uint64_t max_time_ms = uint64_t{1} << 42; // A peer may send any number.
+  auto relay = envelope.getSender();
+  const std::chrono::milliseconds sent{std::min(envelope.getSentAtMs(), max_time_ms)};
+  if (relay == pvalue->getBallot().getLeader() || !relay_at(relay)
+      || !slow_.on_envelope(relay, sent, pvalue.size_bytes(), context_.environment->running_time(role_->self().clock())))
+    return;
+  mark_rare<"interceptor: reports a slow relay">();
+  builder<schema::SlowRelay> report;
+  report->setNode(relay);
+  for (auto finished = report.finish(); auto& [key, other] : peers_)
+    if (is_usable_relay(other))
+      caf::anon_send(caf::actor_cast<relay_actor>(other.handle), finished);
+  on_slow_relay(relay);
+}
+
+void interception::on_slow_relay(node_id relay) {
+  if (relay_at(relay) && slow_.avoid(relay, now()))
+    context_.environment->log().warn(
+      "node {0} passes values on too slowly, so relays avoid it for {1} minutes; check its uplink; "
+      "peer={0}",
+      peers_.lower_bound({relay, ""})->second.node_name, slow_relays::avoided_for.count());
 }
 
 void interception::divert(diverted_message next) {
@@ -166,6 +192,8 @@ void interception::send_envelope(node_id relay, const diverted_message& onward, 
   envelope->setTo(onward.to);
   envelope->setAckOffset(onward.ack_offset());
   envelope->setHops(hops);
+  envelope->setSender(own_node_);
+  envelope->setSentAtMs(static_cast<uint64_t>(now().time_since_epoch() / std::chrono::milliseconds{1}));
   step_observer::send_from(
     onward.cause, [&] { caf::anon_send(handle, envelope.finish(), onward.pvalue()); }, onward.is_forged);
 }
@@ -193,7 +221,7 @@ std::vector<node_id> interception::relays() const {
   role_->check_thread("relays()");
   std::vector<node_id> nodes;
   for (auto& [key, other] : peers_)
-    if (is_usable_relay(other))
+    if (is_usable_relay(other) && !slow_.is_avoided(other.node, now()))
       nodes.push_back(other.node);
   return nodes;
 }
@@ -225,6 +253,7 @@ std::optional<paxos_message::kind> interception::blocked_kind() const {
 
 void interception::describe(status_entries& to, schema::InterceptorFacts::Builder facts) const {
   auto blocked = blocked_kind();
+  auto is_avoided = [this](auto& entry) { return is_usable_relay(entry.second) && slow_.is_avoided(entry.first.first, now()); };
   facts.setBlocks(blocked.has_value());
   facts.setDiverted(diverted_);
   facts.setPassed(passed_);
@@ -232,6 +261,7 @@ void interception::describe(status_entries& to, schema::InterceptorFacts::Builde
     .counter("messages passed", passed_, "Messages that it has passed on, also through a relay")
     .counter("messages relayed", relayed_, "Messages that it has handed to another interceptor")
     .counter("messages over limit", dropped_, "Messages that were dropped, because it held too many")
+    .gauge("relays avoided", std::ranges::count_if(peers_, is_avoided), "Other nodes that have passed values on too slowly")
     .gauge("messages held", held_->count(), "Messages that wait for this interceptor, or that it keeps")
     .problem(
       "interceptor-blocks", blocked.has_value(),

@@ -4,6 +4,7 @@
 #include "synod/actors/library/roles/callback_queue.hpp"
 #include "synod/actors/library/roles/diverted_message.hpp"
 #include "synod/actors/library/roles/relay_deadlines.hpp"
+#include "synod/actors/library/roles/slow_relays.hpp"
 #include "synod/actors/node/health/link_watch.hpp"
 
 namespace synod {
@@ -11,9 +12,9 @@ namespace synod {
 /// Takes the paper's messages of a node to its interceptor, and from there to their receivers or to a relay.
 ///
 ///     sender -> on_send -> pass ------------------------------> on_receive -> pass -> receiver
-///                       -> pass_through -> on_send of a relay ->
+///                       -> pass_through -> on_relay ----------->
 ///
-/// Bounds: those of `held_messages` and `relay_deadlines`.
+/// Bounds: those of `held_messages`, `relay_deadlines` and `slow_relays`.
 class interception final : paxos_hooks::diversion {
 public:
   using peer_table = std::map<std::pair<node_id, std::string>, peer>;
@@ -28,6 +29,8 @@ public:
   std::vector<node_id> relays() const;
 
   void on_envelope(schema::Envelope::Reader envelope, const message<schema::Pvalue>& pvalue);
+  void on_slow_relay(node_id relay);
+  void on_peer(const peer& change) { slow_.forget_clock(change.node); }
   void on_health(schema::Health::Reader health);
   void describe(status_entries& to, schema::InterceptorFacts::Builder facts) const;
 
@@ -49,6 +52,7 @@ private:
 
   void divert_sent(caf::strong_actor_ptr sender, node_id to, caf::strong_actor_ptr receiver, caf::message content) override;
   bool divert_received(caf::abstract_actor& receiver, caf::mailbox_element& element) override;
+  void measure_delay(schema::Envelope::Reader envelope, const message<schema::Pvalue>& pvalue);
   void divert(diverted_message next);
   void keep_in_order(diverted_message hidden);
   void dispatch(waiting_message& next);
@@ -76,6 +80,7 @@ private:
   bool is_delivering_ = false;
   link_watch links_{max_silent_rounds};
   relay_deadlines deadlines_;
+  slow_relays slow_;
   std::map<std::pair<paxos_message::kind, bool>, unpassed_run> runs_; // by `what` and `is_outgoing`
   time_point full_until_{};
   uint64_t diverted_ = 0;

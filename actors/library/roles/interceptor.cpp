@@ -2,6 +2,8 @@
 
 #include "synod/actors/library/roles/role_runtime.hpp"
 
+#include <spdlog/fmt/ranges.h>
+
 namespace synod {
 
 paxos_message::kind paxos_message::what() const {
@@ -49,9 +51,20 @@ std::string to_string(paxos_message::kind what) {
   return what < std::size(names) ? names[what] : "unknown";
 }
 
+std::string to_string(const paxos_message& message) {
+  return fmt::format("{}: from={} to={} ballot={} slots={} bytes={}", to_string(message.what()), message.from(), message.to(),
+                     to_string(message.under()), fmt::join(message.slots(), ","), message.bytes());
+}
+
 basic_interceptor::basic_interceptor(basic_role& self)
-  : interception_{role_runtime::of(self).intercept(
-    [this](const paxos_message& next) { next.content().is_outgoing ? on_send(next) : on_receive(next); })} {}
+  : interception_{role_runtime::of(self).intercept([this](const paxos_message& next) {
+      if (!next.content().is_outgoing)
+        on_receive(next);
+      else if (next.content().hops > 0)
+        on_relay(next);
+      else
+        on_send(next);
+    })} {}
 
 void basic_interceptor::pass(const paxos_message& message) {
   interception_.pass(message.content());

@@ -51,8 +51,26 @@ private:
 /// Returns the paper's name of the message.
 std::string to_string(paxos_message::kind what);
 
+/// Returns a line such as "p2a: from=1 to=2 ballot=<1,1.1> slots=7 bytes=120", with the ids of nodes.
+std::string to_string(const paxos_message& message);
+
+/// \cond
+/// Makes a handler with this parameter an error. Without `override`, it would compile, and would never be called.
+class interceptor_handlers_take_the_message_by_value {
+  virtual void on_send(const paxos_message&) final {}
+  virtual void on_receive(const paxos_message&) final {}
+  virtual void on_relay(const paxos_message&) final {}
+
+protected:
+  virtual ~interceptor_handlers_take_the_message_by_value() = default;
+};
+/// \endcond
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Woverloaded-virtual"
+
 /// The functions that an `interceptor` has in addition to those of a role.
-class basic_interceptor {
+class basic_interceptor : interceptor_handlers_take_the_message_by_value {
 public:
   /// While the messages that wait for the role, or that it holds, exceed one of these limits, further ones are dropped. `status`
   /// then reports `interceptor-full`. A value counts once, even if several messages have it.
@@ -63,14 +81,15 @@ public:
   /// `std::logic_error` for a message of another node's interceptor.
   void pass(const paxos_message& message);
 
-  /// Hands a p2a or a decision from `on_send` to the interceptor of node `relay`. That role gets it in `on_receive` if its node
-  /// is the destination, and otherwise in `on_send`. A value crosses each link once, however many messages have it.
+  /// Hands a p2a or a decision from `on_send` or `on_relay` to the interceptor of node `relay`. That role gets it in `on_receive`
+  /// if its node is the destination, and otherwise in `on_relay`. A value crosses each link once, however many messages have it.
   ///
-  /// Acts like `pass` for other messages, if `relay` or the destination is not in `relays()`, and after eight hops. So it does
-  /// for a p2a that the leader repeats long after its first copy, so that a broken relay only delays a slot.
+  /// Acts like `pass` for other messages, if `relay` or the destination has no reachable interceptor, and after eight hops. So it
+  /// does for a p2a that the leader repeats long after its first copy, so that a broken relay only delays a slot.
   void pass_through(node_id relay, const paxos_message& message);
 
-  /// Returns the other nodes that have an interceptor, are connected and are not lost, in ascending order.
+  /// Returns the other nodes that have an interceptor, are connected and are not lost, in ascending order. Omits a node for five
+  /// minutes after it has passed values on too slowly. Such a node can still be a destination.
   std::vector<node_id> relays() const;
 
 protected:
@@ -78,15 +97,19 @@ protected:
   virtual void on_send(paxos_message message) { pass(message); } // NOLINT(performance-unnecessary-value-param)
   /// Gets what arrives for the built-in roles of this node. A message within the node passes both functions.
   virtual void on_receive(paxos_message message) { pass(message); } // NOLINT(performance-unnecessary-value-param)
+  /// Gets what another node's interceptor has handed over with `pass_through`, unless this node is the destination.
+  virtual void on_relay(paxos_message message) { pass(message); } // NOLINT(performance-unnecessary-value-param)
 
   /// \cond
   explicit basic_interceptor(basic_role& self);
-  virtual ~basic_interceptor() = default;
+  ~basic_interceptor() override = default;
   /// \endcond
 
 private:
   interception& interception_;
 };
+
+#pragma GCC diagnostic pop
 
 /// A role that stands in front of the replica, the leader and the acceptor of its node. All `paxos_message`s of these roles pass
 /// through it, and all other messages bypass it, such as heartbeats and reads. A node has at most one interceptor, and that role

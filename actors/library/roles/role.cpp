@@ -105,7 +105,7 @@ void basic_role::observe(std::vector<paxos_event::kind> kinds, std::function<voi
   runtime_->observe(std::move(kinds), std::move(callback));
 }
 
-void basic_role::watch_leader(std::function<void(const std::optional<std::string>&)> callback) {
+void basic_role::watch_leader(std::function<void(const std::optional<leader_info>&)> callback) {
   runtime_->watch_leader(std::move(callback));
 }
 

@@ -6,6 +6,7 @@
 #include "synod/actors/library/roles/standard_types.hpp"
 #include "synod/actors/library/typed_client.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
+#include "synod/actors/role/leader_info.hpp"
 #include "synod/messages/roles.hpp"
 #include "synod/messages/status.hpp"
 
@@ -97,9 +98,9 @@ public:
   /// Calls `callback` for each event of these kinds at the leader and the acceptor of this node, in order. Paxos never waits for
   /// the callback. For the events of other nodes, let a role on each of them forward its own.
   void observe(std::vector<paxos_event::kind> kinds, std::function<void(const paxos_event&)> callback);
-  /// Calls `callback` with the name of the leading node when that is known or changes, and with `nullopt` when the node has lost
-  /// its leader. The name may be outdated, and short terms may be skipped, so use a singleton for exclusive work.
-  void watch_leader(std::function<void(const std::optional<std::string>& node)> callback);
+  /// Calls `callback` with the leader when it is known or its ballot changes, and with `nullopt` when the node has lost
+  /// its leader. The report may be outdated, and short terms may be skipped, so use a singleton for exclusive work.
+  void watch_leader(std::function<void(const std::optional<leader_info>& leader)> callback);
 
   /// Makes the node unready, so that load balancers and Sentinel send clients elsewhere. /readyz shows the first 200 bytes of
   /// `reason`. The node still serves commands, and votes.
@@ -254,3 +255,11 @@ private:
 };
 
 } // namespace synod
+
+/// Lets `log()` print a ballot with the id of its node. `basic_role::ballot_name` has the node's name instead.
+template <>
+struct fmt::formatter<synod::ballot> : fmt::formatter<std::string> {
+  auto format(const synod::ballot& value, auto& context) const {
+    return formatter<std::string>::format(to_string(value), context);
+  }
+};

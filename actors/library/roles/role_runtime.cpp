@@ -77,6 +77,10 @@ std::optional<caf::invoke_message_result> role_runtime::consume(caf::mailbox_ele
     interception_->on_envelope(*content.get_as<message<schema::Envelope>>(0), content.get_as<message<schema::Pvalue>>(1));
     return caf::invoke_message_result::dropped;
   }
+  if (interception_ && content.match_elements<message<schema::SlowRelay>>()) {
+    interception_->on_slow_relay(content.get_as<message<schema::SlowRelay>>(0)->getNode());
+    return caf::invoke_message_result::dropped;
+  }
   // During `await`, CAF keeps all other messages for later.
   return !awaits_response && handle(element) ? std::optional{caf::invoke_message_result::consumed} : std::nullopt;
 }
@@ -97,13 +101,20 @@ bool role_runtime::handle(caf::mailbox_element& element) {
   return true;
 }
 
-message<schema::RoleStatus> role_runtime::status() const {
+status_entries role_runtime::own_entries() const {
   status_entries all;
   user_.describe(all);
+  return all;
+}
+
+message<schema::RoleStatus> role_runtime::status() const {
+  auto all = own_entries();
   for (auto& [key, port] : ports_)
     port->describe(ports_.size() == 1 ? "port" : key + " port", all);
   if (decisions_)
     decisions_->describe(all);
+  if (events_)
+    events_->describe(all);
   builder<schema::RoleStatus> built;
   if (interception_)
     interception_->describe(all, built->initInterceptor());
@@ -115,6 +126,8 @@ message<schema::RoleStatus> role_runtime::status() const {
 
 void role_runtime::on_peer(const peer& change) {
   backend_->on_peer(change);
+  if (interception_)
+    interception_->on_peer(change);
   if (!change.node_name.empty() && !names_.find(change.node))
     names_.nodes.push_back({change.node_name, change.node, {}, {}, {}});
   if (auto own = change.as<node_actor>()) {
@@ -172,7 +185,7 @@ void role_runtime::observe(std::vector<paxos_event::kind> kinds, event_feed::cal
   lifecycle_->check_thread("observe()");
   lifecycle_->when_started([this, wanted = std::move(kinds), deliver = std::move(callback)] {
     if (!events_)
-      events_.emplace(lifecycle_, context_->environment->hooks(), context_->self.node);
+      events_.emplace(lifecycle_, context_.get());
     events_->add(wanted, deliver);
   });
 }
@@ -187,10 +200,10 @@ void role_runtime::on_health(schema::Health::Reader health) {
   is_cut_off_ = health.getIsCutOff();
   if (interception_)
     interception_->on_health(health);
-  std::string leader = health.getLeader();
+  auto leader = leader_in(health);
   for (auto& watch : leader_watches_)
     if (std::exchange(watch.reported, leader) != leader)
-      post_to(self_.address(), [&watch, leader] { watch.callback(leader.empty() ? std::nullopt : std::optional{leader}); });
+      post_to(self_.address(), [&watch, leader] { watch.callback(leader); });
 }
 
 // -- readiness ----------------------------------------------------------------

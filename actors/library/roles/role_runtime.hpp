@@ -22,7 +22,7 @@ namespace synod {
 class role_runtime {
 public:
   using signature_ids = std::vector<std::type_index>;
-  using leader_callback = std::function<void(const std::optional<std::string>&)>;
+  using leader_callback = std::function<void(const std::optional<leader_info>&)>;
 
   /// Binds the role's ports. Throws `start_error` if that fails.
   role_runtime(const basic_role& user, caf::scheduled_actor& self, const role_context& context);
@@ -41,6 +41,9 @@ public:
   bool is_cut_off() const { return is_cut_off_; }
   /// Returns the ids and names of all nodes that have been connected.
   const cluster& names() const { return names_; }
+
+  /// Returns the entries of the role's own `describe`.
+  status_entries own_entries() const;
 
   timer_id add_timer(std::chrono::nanoseconds delay, std::chrono::nanoseconds interval, std::function<void()> callback);
   void cancel(timer_id timer);
@@ -66,7 +69,7 @@ private:
 
   struct leader_watch {
     leader_callback callback;
-    std::string reported{};
+    std::optional<leader_info> reported{};
   };
 
   void on_health(schema::Health::Reader health);

@@ -79,16 +79,17 @@ void basic_stored::open(const std::string& name, const encoding::type_facts& typ
   });
 }
 
-bool basic_stored::store(std::string bytes, std::function<void()> on_durable) {
+void basic_stored::store(std::string bytes, std::function<void()> on_durable) {
   role_runtime::of(owner_).lifecycle()->check_thread("a stored value");
   check_stored_size(bytes, path_);
-  auto is_dropped = on_durable && callbacks_.size() >= max_callbacks;
-  if (on_durable && !is_dropped)
+  if (on_durable && callbacks_.size() >= max_callbacks)
+    throw std::length_error{fmt::format("{} callbacks of the stored value '{}' wait for the disk; accept less work meanwhile",
+                                        callbacks_.size(), path_.filename().string())};
+  if (on_durable)
     callbacks_.push_back(std::move(on_durable));
   unwritten_ = std::move(bytes);
   if (!is_writing_)
     write_next();
-  return !is_dropped;
 }
 
 void basic_stored::write_next() {

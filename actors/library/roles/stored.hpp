@@ -24,7 +24,7 @@ protected:
   /// Passes the value in the file to `decode`. Creates a missing file with `initial`.
   void open(const std::string& name, const encoding::type_facts& type, std::string initial,
             const std::function<void(std::string_view)>& decode);
-  bool store(std::string bytes, std::function<void()> on_durable);
+  void store(std::string bytes, std::function<void()> on_durable);
   /// \endcond
 
 private:
@@ -57,12 +57,10 @@ public:
   /// Replaces the value at once, and calls `on_durable` when it or a later value is synced. Callbacks run in order. While the
   /// disk is full, a value that has grown may have to wait. Any other failure of the disk stops the node.
   ///
-  /// Returns false if `max_callbacks` are waiting. The value is then stored too, but its callback is dropped like a lost message.
-  /// Throws `std::length_error` above `max_bytes`, and keeps the old value.
-  bool set(T next, std::function<void()> on_durable = {}) {
-    auto will_call = store(encoding::encode(next), std::move(on_durable));
+  /// Throws `std::length_error` above `max_bytes`, or for a callback while `max_callbacks` are waiting. The old value then stays.
+  void set(T next, std::function<void()> on_durable = {}) {
+    store(encoding::encode(next), std::move(on_durable));
     value_ = std::move(next);
-    return will_call;
   }
 
 private:

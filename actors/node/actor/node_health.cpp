@@ -164,7 +164,7 @@ void node_health::report(const message<schema::Health>& judged) {
   for (auto& local : options_.roles)
     if (defines(local.name, &role_definition::wants_health))
       caf::anon_send(local.handle, judged);
-  if (auto* leader = judged->getLeader().cStr(); options_.service.report_leader && leader != reported_leader_)
+  if (auto leader = leader_in(*judged); options_.service.report_leader && leader != reported_leader_)
     options_.service.report_leader(reported_leader_ = leader);
   if (history_.note(*judged, running_time()) && options_.connects)
     log_majority(judged->getHasMajority());

@@ -65,7 +65,7 @@ private:
   health_history history_;
   crash_count crashes_{options_.crashes};
   leader_preference preference_{members_.config()->times()};
-  std::string reported_leader_;
+  std::optional<leader_info> reported_leader_;
 };
 
 } // namespace synod

@@ -6,6 +6,7 @@
 #include "synod/actors/node/members/healing.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/events.hpp"
+#include "synod/actors/role/leader_info.hpp"
 #include "synod/actors/role/registry.hpp"
 
 #include <caf/all.hpp>
@@ -17,8 +18,7 @@ struct service_hooks {
   std::function<void()> leave{}; ///< shuts the process down after the node was removed
   std::function<void(const std::string& text)> report_status = [](auto&) {}; ///< for the service manager
   std::function<void()> report_alive = [] {}; ///< for a watchdog; called every second, unless all nodes are in this process
-  /// Gets the name of the leading node after each change, or an empty name. May be empty.
-  std::function<void(const std::string& node)> report_leader{};
+  std::function<void(const std::optional<leader_info>&)> report_leader{}; ///< called after each change; may be empty
 };
 
 struct local_role {

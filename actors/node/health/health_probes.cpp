@@ -136,7 +136,7 @@ void health_probes::on_health_of_peer(schema::Health::Reader health) {
   links_.on_report(round.getNode(), lists_node(round.getActiveNodes(), self_.id));
   if (auto found = replicas_.find(round.getNode()); found != replicas_.end()) {
     record_progress(found->second, health, health.getSlotOut());
-    found->second.leader = health.getLeader().cStr();
+    found->second.leader = leader_in(health);
     found->second.memory.clear();
     for (auto setting : health.getMemorySettings())
       found->second.memory.push_back({setting.getName().cStr(), setting.getBytes(), setting.getMaxBytes()});
@@ -238,12 +238,12 @@ const health_probes::replica_state* health_probes::serving_replica(const configu
 }
 
 /// Returns the leader according to the most up-to-date replica that has one, for a node that probes no replica itself.
-std::string health_probes::leader_of_peers() const {
+std::optional<leader_info> health_probes::leader_of_peers() const {
   const replica_state* found = nullptr;
   for (auto& [node, replica] : replicas_)
-    if (!replica.leader.empty() && !links_.is_lost(node) && (!found || replica.front_slot > found->front_slot))
+    if (replica.leader && !links_.is_lost(node) && (!found || replica.front_slot > found->front_slot))
       found = &replica;
-  return found ? found->leader : "";
+  return found ? found->leader : std::nullopt;
 }
 
 std::string health_probes::why_no_reads(const configuration& members, time_point now, const node_weaknesses& known) const {
@@ -377,11 +377,14 @@ void health_probes::write_health(schema::Health::Builder health, const configura
   health.setHasMajority(members.quorum().satisfied_by(answering(members, now)) || (replica && !self_.has("replica")));
   if (replica && replica->report) {
     health.setLastLeader(replica->report->getLeader());
+    write(ballot_of(replica->report->getLeaderBallot()), health.initLeaderBallot());
     health.setMissingSlots(replica->report->getMissing());
     if (replica->report->getHasLeader())
       health.setLeader(name_or_id(replica->report->getLeader(), &members));
-  } else if (!self_.has("replica") && !self_.serves_clients()) {
-    health.setLeader(leader_of_peers());
+  } else if (auto leader = self_.has("replica") || self_.serves_clients() ? std::nullopt : leader_of_peers()) {
+    health.setLeader(leader->name);
+    health.setLastLeader(leader->id);
+    write(leader->under, health.initLeaderBallot());
   }
   health.setFailuresTolerated(static_cast<uint32_t>(failures_tolerated(members, linked, now, known)));
   health.setAcceptQuorum(static_cast<uint8_t>(members.quorum().needed()));

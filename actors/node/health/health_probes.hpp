@@ -4,6 +4,7 @@
 #include "synod/actors/node/health/link_watch.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/internal/replica_lag.hpp"
+#include "synod/actors/role/leader_info.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <chrono>
@@ -119,7 +120,7 @@ private:
     uint32_t lag_ms = unknown_lag_ms;        // from its latest report, or from its node's Health
     schema::ReplicaCondition condition{};    // likewise
     message<schema::Performed> report{};     // may be null
-    std::string leader{};                    // from its node's Health
+    std::optional<leader_info> leader{};     // from its node's Health
     std::vector<memory_setting> memory{};    // likewise
     unsigned failed_rounds = 0;              // consecutive rounds in which it did not serve
     unsigned slow_rounds = 0;                // the same, while another replica did
@@ -135,7 +136,7 @@ private:
   bool needs_other_replicas() const;
   slot_number front(const configuration& members) const;
   const replica_state* serving_replica(const configuration& members, time_point now) const;
-  std::string leader_of_peers() const;
+  std::optional<leader_info> leader_of_peers() const;
   node_set voters(const configuration& members, time_point now) const;
   std::string why_no_reads(const configuration& members, time_point now, const node_weaknesses& known) const;
   std::string why_no_writes(const configuration& members, time_point now) const;

@@ -17,7 +17,7 @@ class reporter : public synod::role<> {
 
 class monitor : public synod::role<monitor_actor> {
   behavior_type make_behavior() override {
-    watch_leader([this](auto& node) { log().info("monitor: the leader is {}", node.value_or("unknown")); });
+    watch_leader([this](auto& leader) { log().info("monitor: the leader is {}", leader ? leader->name : "unknown"); });
     return {[this](const event& step) {
       auto node = node_name(step.node);
       if (auto expected = std::exchange(numbers_[step.node], step.number) + 1; step.number > expected)

@@ -32,6 +32,12 @@ struct voter : synod::role<voter_actor> {
       return reply;
     }};
   }
+
+  void describe(synod::status_entries& to) const override {
+    auto& [promised, accepted, value] = known.value();
+    to.text("promised", ballot_name(promised), "refuses all lower ballots")
+      .text("accepted", value ? *value + " under " + ballot_name(accepted) : "nothing", "its latest vote");
+  }
 };
 
 /// Proposes the name of its node, under one ballot after the other.

@@ -323,7 +323,8 @@ void invariants::on_event(uint32_t node, const paxos_event& event) {
     check_durable(node, event.slot, event.under);
   } else if (event.what == paxos_event::decided) {
     is_true = std::ranges::any_of(view_of(event.slot).values, [&](auto& value) {
-      return value.under == event.under && is_majority(reference_.for_slot(event.slot), value.voters);
+      return value.under == event.under && value.fingerprint == event.digest
+             && is_majority(reference_.for_slot(event.slot), value.voters);
     });
   } else {
     is_true = leaders_[node].role && leaders_[node].role->own_ballot() == event.under

@@ -352,8 +352,7 @@ plan draw(const run_options& options, const registry& known) {
   plan.cluster_file = write_cluster(shape, plan, known, layout);
   auto config = parse_cluster(plan.cluster_file, "simulated cluster", known);
   if (!config) { // The generated text or the user's options are invalid.
-    std::fputs((text_of(config.error()) + "\n" + plan.cluster_file).c_str(), stderr);
-    std::_Exit(exit_status::bad_arguments);
+    std::_Exit(bad_arguments(text_of(config.error()) + "; check the options of the workload"));
   }
   for (auto& node : config->nodes) // Each host draws this id at its first start.
     node.id = static_cast<node_id>(shape.next() | 1);

@@ -23,6 +23,7 @@ std::span<const scenario> overload_scenarios();
 std::span<const scenario> preference_scenarios();
 std::span<const scenario> queue_scenarios();
 std::span<const scenario> rare_scenarios();
+std::span<const scenario> relay_scenarios();
 std::span<const scenario> replacement_scenarios();
 std::span<const scenario> restart_scenarios();
 std::span<const scenario> restore_scenarios();

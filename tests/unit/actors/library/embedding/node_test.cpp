@@ -49,8 +49,9 @@ TEST_CASE("on_leader names the leading node, and its exception stops no node") {
   cluster_on_ports cluster{"a"};
   auto options = cluster.options("a");
   std::promise<std::string> leader;
-  options.on_leader = [&](auto& name) {
-    leader.set_value(name.value());
+  options.on_leader = [&](auto& found) {
+    CHECK((found.value().id != 0 && found->under.leader == found->id));
+    leader.set_value(found->name);
     throw std::runtime_error{"a mistake"};
   };
   node only{counting, options};

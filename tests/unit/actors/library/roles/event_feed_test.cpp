@@ -40,17 +40,50 @@ TEST_CASE_FIXTURE(role_fixture, "a stalled observer loses the events beyond its 
   REQUIRE(numbers.size() == limit + 1);
   CHECK(numbers[limit - 1] == limit);
   CHECK(numbers[limit] == limit + 6);
+  probe node{*this};
+  node.send(subject, status_atom_v);
+  run();
+  auto status = std::get<0>(node->take<message<schema::RoleStatus>>());
+  CHECK((status->getEntries()[0].getName() == "events dropped" && status->getEntries()[0].getNumber() == 5));
 }
 
 TEST_CASE_FIXTURE(role_fixture, "watch_leader reports each change once") {
-  start(role_with([&](auto& self) { self.watch_leader([&](auto& node) { seen += node.value_or("none") + ' '; }); }));
-  for (auto* leader : {"", "a", "a", "", "", "c"}) {
+  start(role_with([&](auto& self) {
+    self.watch_leader([&](auto& leader) { seen += leader ? fmt::format("{}{} ", leader->name, leader->under) : "none "; });
+  }));
+  for (auto [leader, round] : {std::pair{"", 0u}, {"a", 1}, {"a", 1}, {"a", 2}, {"", 2}, {"", 3}, {"c", 3}}) {
     builder<schema::Health> health;
     health->setLeader(leader);
+    health->initLeaderBallot().setRound(round);
     caf::anon_send(subject, health.finish());
     run();
   }
-  CHECK(seen == "a none c ");
+  CHECK(seen == "a<1,0.0> a<2,0.0> none c<3,0.0> ");
+}
+
+TEST_CASE_FIXTURE(role_fixture, "an event has its time, and a digest that depends only on the value") {
+  std::vector<paxos_event> events;
+  start(role_with([&](auto& self) { self.observe({paxos_event::voted}, [&](auto& event) { events.push_back(event); }); }));
+  auto time = std::chrono::microseconds{host->wall_clock_us()};
+  for (auto [round, key] : {std::pair{1u, "x"}, {2, "x"}, {2, "y"}})
+    host->hooks().report(paxos_event::voted, {}, 7, pvalue_of({round, 1, 1}, 7, {request_of(5, 1, {{"INCR", key}})}));
+  jump_clock(std::chrono::seconds{1});
+  run();
+  REQUIRE(events.size() == 3);
+  CHECK(events[0].time.time_since_epoch() == time);
+  CHECK((events[0].digest == events[1].digest && events[1].digest != events[2].digest));
+}
+
+TEST_CASE_FIXTURE(role_fixture, "an event of a later release arrives without its further fields") {
+  paxos_event sent{.what = paxos_event::voted, .slot = 7, .digest = 9}, received;
+  std::vector<uint64_t> further{1, 2, 3};
+  uint64_t next = 42;
+  std::vector<char> bytes;
+  caf::binary_serializer sink{system, bytes};
+  REQUIRE(!sink(sent.what, sent.node, sent.number, sent.under, sent.slot, sent.time, sent.digest, further, next));
+  next = 0;
+  REQUIRE(!caf::binary_deserializer{system, bytes}(received, next));
+  CHECK((to_string(received) == to_string(sent) && next == 42));
 }
 
 } // namespace synod::event_feed_test

@@ -18,7 +18,8 @@ const node_id a = id_of_name("a"), b = id_of_name("b"), c = id_of_name("c");
 struct hoarder : interceptor<> {
   void on_send(paxos_message next) override { sent.push_back(next); }
   void on_receive(paxos_message next) override { received.push_back(next); }
-  std::vector<paxos_message> sent, received;
+  void on_relay(paxos_message next) override { relayed.push_back(next); }
+  std::vector<paxos_message> sent, received, relayed;
 };
 
 /// The interceptor runs on node b. Nodes a and c have one too.
@@ -147,11 +148,12 @@ TEST_CASE_FIXTURE(fixture, "a message takes no relay that is lost, and none to a
 
 TEST_CASE_FIXTURE(fixture, "a relay sends a message to its destination after eight hops, or back to the leader without a link") {
   receive_envelope(a, c, 7);
-  CHECK(through(a, self().sent.back()) == "a");
+  CHECK(through(a, self().relayed.back()) == "a");
   receive_envelope(a, c, 8);
-  CHECK(through(a, self().sent.back()) == "c");
+  CHECK(through(a, self().relayed.back()) == "c");
   announce("c", "mine", nullptr);
-  CHECK(through(c, self().sent.front()) == "a");
+  CHECK(through(c, self().relayed.front()) == "a");
+  CHECK(self().sent.empty());
 }
 
 TEST_CASE_FIXTURE(fixture, "a relayed message reaches its role only if the leader is connected") {
@@ -172,6 +174,17 @@ TEST_CASE_FIXTURE(fixture, "a real node allows no forgery, no second interceptor
   CHECK_THROWS_AS(std::ignore = role_of<hoarder>("mine", "").singleton(), std::invalid_argument);
   auto refused = parse_cluster(R"(node = [{roles = ["mine", "relay"]}])", "file", with_relay(known));
   CHECK(text_of(refused.error()).starts_with("file:1: the roles 'mine' and 'relay' are both interceptors"));
+}
+
+TEST_CASE_FIXTURE(fixture, "a relay that was reported as slow is avoided for five minutes, but stays a destination") {
+  builder<schema::SlowRelay> report;
+  report->setNode(c);
+  caf::anon_send(subject, report.finish());
+  CHECK(through(a, send_p2a()) == "a");
+  CHECK(self().relays() == std::vector{a});
+  jump_clock(5min);
+  CHECK(self().relays().size() == 2);
+  CHECK(to_string(self().sent.back()).starts_with(fmt::format("p2a: from={0} to={1} ballot=<1,{0}.1> slots=7 ", b, c)));
 }
 
 } // namespace synod::interceptor_test

@@ -46,8 +46,8 @@ struct fixture : role_fixture {
     return running<keeper<T>>().known;
   }
   /// An unplugged disk reports no error, because its process counts as dead.
-  bool set(const std::string& value) {
-    return known().set(value, [this, value] { seen += device.plugged() ? value.substr(0, 1) : ""; });
+  void set(const std::string& value) {
+    known().set(value, [this, value] { seen += device.plugged() ? value.substr(0, 1) : ""; });
   }
   void damage(size_t offset) {
     const std::byte wrong[8]{};
@@ -102,8 +102,10 @@ TEST_CASE_FIXTURE(fixture, "a full disk delays only a stored value that grows, a
   set("a");
   run();
   for (size_t i = 0; i < basic_stored::max_callbacks; ++i)
-    REQUIRE(set(std::string(9000, 'b')));
-  CHECK_FALSE(set("c"));
+    set(std::string(9000, 'b'));
+  CHECK_THROWS_AS(set("c"), std::length_error);
+  CHECK(known().value().starts_with('b'));
+  known().set("c");
   pass(3s);
   CHECK(seen == "a");
   device.fill(std::nullopt);
