@@ -89,6 +89,17 @@ function replicaState(actor) {
   return variable("state", "keys of the latest commands", rows);
 }
 
+function entriesOf(actor) {
+  const [change] = changesOf(present(), "entries", actor);
+  return table("entries")
+    .get(actor)
+    .rows.map(([name, value, help]) => {
+      const was = change?.was?.rows.find(([other]) => other === name)?.[1],
+        isChanged = was !== undefined && was !== value;
+      return variable(name, help, row(value, isChanged && `was ${was}`, isChanged));
+    });
+}
+
 function role(actor) {
   const node = nodeOf(actor);
   if (statusOf(node) === "down" && roleOf(actor) !== "acceptor") return ["Its node is down."];
@@ -127,7 +138,9 @@ function role(actor) {
     case "gateway":
       return ["Talks to the clients, and passes their commands to a replica."];
     default:
-      return ["This actor has no variables of the paper."];
+      return table("entries").has(actor)
+        ? ["The role reports these entries in its function describe.", entriesOf(actor)]
+        : ["This actor has no variables of the paper."];
   }
 }
 

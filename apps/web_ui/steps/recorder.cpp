@@ -1,6 +1,7 @@
 #include "synod/apps/web_ui/steps/recorder_state.hpp"
 
 #include "synod/actors/leader/peer_view.hpp"
+#include "synod/actors/library/roles/role.hpp"
 #include "synod/actors/role/hosting/hosted_flag.hpp"
 
 #include <spdlog/fmt/ranges.h>
@@ -26,6 +27,16 @@ message_facts all_facts_of(const caf::message& content) {
       facts.add_slot(entry.first);
   }
   return facts;
+}
+
+/// Returns the elements of a message for a user's actor, as their `inspect` shows them. Returns nothing for Synod's own messages.
+std::string fields_of(const caf::scheduled_actor& receiver, const caf::message& content) {
+  if (is_hosted(receiver) ? content.size() < 2 : !dynamic_cast<const basic_role*>(&receiver))
+    return "";
+  auto is_own = content.match_elements<peer>() || content.match_elements<io_completed>()
+                || content.match_elements<caf::timeout_msg>() || content.match_elements<caf::atom_value>()
+                || content.match_elements<message<schema::Health>>();
+  return is_own ? "" : describe(content);
 }
 
 } // namespace
@@ -177,8 +188,8 @@ void recorder::implementation::start_step(caf::scheduled_actor& self, const caf:
   auto& frame = step->frame;
   if (!content)
     frame["to"] = name_of(self);
-  else if (is_hosted(self) && !frame.contains("text") && content->size() > 1)
-    frame["text"] = printable(caf::to_string(*content), max_text_characters / 4);
+  else if (auto fields = frame.contains("text") ? "" : fields_of(self, *content); !fields.empty())
+    frame["text"] = printable(with_short_ballots(fields, around.names.get()), max_text_characters / 2);
   step->is_routine = has_windows() && (from ? from->is_routine : true) && !starts_work(frame, self);
   if (around.print)
     step->description = content ? describe(*content) + (frame.contains("forged") ? " FORGED" : "") : frame.value("kind", "");
@@ -296,6 +307,7 @@ void recorder::on_stop(const std::string& node, const std::string& how) {
   self_->set(frame, "nodes", node, "down");
   for (auto& table : {"leader " + node, "replica " + node, "replica " + node + " decisions"})
     self_->clear(frame, table);
+  self_->clear(frame, "entries", [&](auto& entry) { return entry["node"] == node; });
   self_->clear(frame, "children", [&](auto& child) { return child["node"] == node; });
   std::erase_if(self_->actors, [&](auto& entry) {
     return entry.second.where.node == node && !(self_->step && self_->step->actor == entry.first);

@@ -5,6 +5,7 @@
 #include "synod/actors/leader/commander.hpp"
 #include "synod/actors/leader/leader.hpp"
 #include "synod/actors/leader/scout.hpp"
+#include "synod/actors/library/roles/role_runtime.hpp"
 #include "synod/actors/replica/replica.hpp"
 
 namespace synod::steps {
@@ -59,9 +60,23 @@ void recorder::implementation::read_state(caf::scheduled_actor& actor) {
          {"ballot", name_of(of_ballot->work().candidate)},
          {"answered", names_of(of_ballot->complete())},
          {"pvalues", found}});
+  } else if (auto* own = dynamic_cast<basic_role*>(&actor); own && actor.has_behavior()) {
+    read_entries(*own, known);
   }
   if (actor.getf(caf::abstract_actor::is_shutting_down_flag))
     set(frame, "children", name, nullptr);
+}
+
+/// An exception is left to the next request for the status, which reports it.
+void recorder::implementation::read_entries(basic_role& role, const known_actor& known) try {
+  constexpr size_t max_entries = 8;
+  auto described = role_status("", role_runtime::of(role).own_entries());
+  auto rows = json::array();
+  for (auto entry : described->getEntries())
+    if (rows.size() < max_entries)
+      rows.push_back({text_of(entry.getName().cStr()), text_of(value_text(entry)), text_of(entry.getHelp().cStr())});
+  set(step->frame, "entries", known.name, rows.empty() ? json{} : json{{"node", known.where.node}, {"rows", rows}});
+} catch (const std::exception&) {
 }
 
 void recorder::implementation::read_commander(const commander& child, const known_actor& known) {

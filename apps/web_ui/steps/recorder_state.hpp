@@ -15,6 +15,7 @@
 
 namespace synod {
 class acceptor;
+class basic_role;
 class commander;
 class replica;
 } // namespace synod
@@ -89,6 +90,7 @@ public:
   void read_state(caf::scheduled_actor& actor);
   void read_acceptor(const acceptor& role, known_actor& known);
   void read_vote(const acceptor& role, known_actor& known, slot_number slot);
+  void read_entries(basic_role& role, const known_actor& known);
   void read_commander(const commander& child, const known_actor& known);
   void read_replica(const replica& role, known_actor& known);
   void record_if_chosen(slot_number slot, ballot under);
