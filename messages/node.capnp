@@ -230,4 +230,6 @@ struct NodeStatus {
   membersFrom @16 :UInt64;   # the first slot to which `members` applies
   peerMemory @17 :List(Facts.ReplicaFacts.MemorySetting); # those of the connected replicas on other nodes
   isRestored @18 :Bool;      # a restore has created the cluster, which still has only one acceptor
+  preferredLeader @19 :Text; # according to the node's cluster file; empty: none; null from release 1.0, and without roles
+  preferenceDelay @20 :Text; # why this node is preferred and does not take over, as in "lacks contact with a member"; may be empty
 }

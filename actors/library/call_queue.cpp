@@ -123,8 +123,8 @@ private:
     if (is_stale(call))
       return std::make_exception_ptr(outcome_unknown{"the tenure has ended; the command may still be performed"});
     if (is_withdrawn && call.is_write)
-      return std::make_exception_ptr(not_performed{unsent_timeout_text});
-    return exception_of(caf::sec::request_timeout);
+      return std::make_exception_ptr(not_performed{call.state->error_prefix() + unsent_timeout_text});
+    return exception_of(caf::sec::request_timeout, call.state->error_prefix());
   }
 
   void expire(steady_time now) override {
@@ -183,6 +183,7 @@ caf::actor call_queue::attach(const environment_ptr& environment, const cluster&
   options.session.max_in_flight = std::max<size_t>(1, options_.max_in_flight);
   if (!elections_) { // The first start precedes every other use.
     elections_ = std::make_shared<call_queue>(client_options{}, log_);
+    group_ = config.group;
     drift_per_million_ = config.options_of("leader").number("lease-clock-drift");
   }
   return spawn_caller(environment, options, elections_->spawn_caller(environment, of_elections, nullptr));
@@ -223,7 +224,7 @@ std::shared_ptr<call_state> call_queue::submit(call_request request) {
   } else {
     auto deadline = timeout < no_timeout ? actor_->home_system().clock().now() + std::max(timeout, {}) : steady_time::max();
     pending_call call{state, std::move(request.fence), deadline, bytes, request.what == call_request::kind::write};
-    state->set_deadline(deadline, call.is_write);
+    state->set_deadline(deadline, call.is_write, group_);
     ++calls_;
     bytes_ += bytes;
     waiting_.emplace_back(std::move(request), std::move(call));

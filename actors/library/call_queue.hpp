@@ -55,6 +55,7 @@ private:
   const std::shared_ptr<spdlog::logger> log_;
   std::shared_ptr<call_queue> elections_; // A second session, so that no load delays the renewal of a tenure.
   int64_t drift_per_million_ = 0;
+  std::optional<uint8_t> group_;
   std::atomic<size_t> calls_ = 0; // without a reply
   std::atomic<size_t> bytes_ = 0;
   std::mutex mutex_; // for the members below

@@ -12,8 +12,8 @@ thread_local tenure* tenure_of_thread = nullptr;
 // The loop should report a timeout first, because it knows more exactly whether a write was sent.
 constexpr std::chrono::milliseconds loop_grace_time{250};
 
-std::exception_ptr blocked_loop_error(bool is_unsent_write) {
-  const std::string text = "the call has timed out while a command or a callback blocks the client's thread; ";
+std::exception_ptr blocked_loop_error(const std::string& prefix, bool is_unsent_write) {
+  auto text = prefix + "the call has timed out while a command or a callback blocks the client's thread; ";
   return is_unsent_write ? std::make_exception_ptr(not_performed{text + "the command was not sent"})
                          : std::make_exception_ptr(outcome_unknown{text + "a write may still be performed"});
 }
@@ -66,7 +66,7 @@ wait_status call_state::wait_for(std::chrono::nanoseconds limit) {
     if (completed_.wait_until(guard, until + loop_grace_time, [this] { return is_complete_.load(); }))
       break;
     if (until == deadline_) { // The callback stays for the loop, which completes the call too.
-      failure_ = blocked_loop_error(claim() && is_write_);
+      failure_ = blocked_loop_error(error_prefix(), claim() && is_write_);
       is_complete_ = true;
     }
     limit -= part;

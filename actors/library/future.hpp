@@ -32,10 +32,13 @@ public:
   void fail(std::exception_ptr why) { complete({}, std::move(why)); }
 
   /// Lets waiting threads fail the call soon after its deadline, because the loop may be blocked. Must precede every wait.
-  void set_deadline(std::chrono::steady_clock::time_point deadline, bool is_write) {
+  void set_deadline(std::chrono::steady_clock::time_point deadline, bool is_write, std::optional<uint8_t> group = std::nullopt) {
     deadline_ = deadline;
     is_write_ = is_write;
+    group_ = group;
   }
+  /// Returns the start of a timeout's text: "group 2: ", or nothing without groups.
+  std::string error_prefix() const { return group_ ? "group " + std::to_string(*group_) + ": " : ""; }
   /// Returns true only once: to the loop, which may then send the call, or to a thread that stops waiting.
   bool claim() { return !is_claimed_.exchange(true); }
 
@@ -53,6 +56,7 @@ private:
   std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::time_point::max();
   std::atomic<bool> is_claimed_ = false;
   bool is_write_ = false;
+  std::optional<uint8_t> group_;
   std::atomic<bool> is_complete_ = false; // Once it is set, the outcome is constant and needs no lock.
   reply_value reply_;
   std::exception_ptr failure_;

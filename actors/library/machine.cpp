@@ -132,6 +132,7 @@ public:
 
   void begin_batch(context& at) override {
     last_ = {at.slot};
+    group_ = at.group;
     writes_ = 0;
   }
 
@@ -268,14 +269,16 @@ private:
   }
 
   /// The seed is replicated state, so its computation must never change.
-  static step step_of(const redo_log::circumstances& at, notification_sink& sink) {
+  step step_of(const redo_log::circumstances& at, notification_sink& sink) const {
     const uint64_t seed[] = {at.last.slot, at.writes, static_cast<uint64_t>(at.now)};
-    return {std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{at.now}},
-            at.last,
-            at.version,
-            hash_for_digest({reinterpret_cast<const char*>(seed), sizeof seed}),
-            sink,
-            at.rules};
+    step made{std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds{at.now}},
+              at.last,
+              at.version,
+              hash_for_digest({reinterpret_cast<const char*>(seed), sizeof seed}),
+              sink,
+              at.rules};
+    made.group = group_;
+    return made;
   }
 
   const command_entry& entry_of(arguments command) const { return *table_.find(command[0])->entry; }
@@ -361,6 +364,7 @@ private:
   context* applying_ = nullptr;        // valid during `apply`
   snapshot_stream* reading_ = nullptr; // the snapshot that still reads `state_`
   position last_;
+  key_group group_;
   uint64_t writes_ = 0; // in this batch
   bool may_lose_writes_ = functions_.open && functions_.enclose;
   redo_log uncommitted_;

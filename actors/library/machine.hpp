@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/library/result_encoding.hpp"
+#include "synod/actors/role/machine/key_groups.hpp"
 #include "synod/actors/role/machine/machine_storage.hpp"
 #include "synod/messages/position.hpp"
 
@@ -29,6 +30,7 @@ public:
   synod::position position;                                   ///< the command's slot, and the last notification in it
   const uint16_t version;                                     ///< the version of the state machine that the cluster uses
   const uint16_t rules;                                       ///< the version of Synod's own rules that the cluster uses
+  key_group group{};                                          ///< `group.owns(key)` is false for the keys of other groups
   machine_attempt* attempt = nullptr; ///< only for `enclose`, because it differs between replicas; may be null
 
   /// Returns 64 pseudo-random bits. They are predictable, so they must not be used for secrets.

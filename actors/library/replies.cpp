@@ -135,10 +135,11 @@ void complete_subscribe(call_state& call, schema::Notifications::Reader reply) {
   }
 }
 
-std::exception_ptr exception_of(const caf::error& why) {
+std::exception_ptr exception_of(const caf::error& why, const std::string& timeout_prefix) {
   if (why == caf::sec::request_timeout)
     return std::make_exception_ptr(outcome_unknown{
-      "the call has timed out, because the replica is busy or no majority answers; a write may still be performed"});
+      timeout_prefix
+      + "the call has timed out, because the replica is busy or no majority answers; a write may still be performed"});
   if (fault_of(why) == client_fault::not_read)
     return std::make_exception_ptr(stopped{text_of(why)});
   if (fault_of(why) == client_fault::not_performed)

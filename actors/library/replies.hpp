@@ -28,6 +28,6 @@ message<schema::Subscribe> subscribe_of(const call_request& request);
 void complete_subscribe(call_state& call, schema::Notifications::Reader reply);
 
 /// Returns the exception for an error of the client actor, or for a timeout.
-std::exception_ptr exception_of(const caf::error& why);
+std::exception_ptr exception_of(const caf::error& why, const std::string& timeout_prefix = {});
 
 } // namespace synod

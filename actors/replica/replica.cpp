@@ -33,6 +33,7 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
   execution_->use_clock(clock());
+  execution_->group = options_.group;
   if (execution_->state().machine.traits().is_blocking())
     use_worker();
   execution_->on_failed = [this](const std::string& text) { failure_log_.log({}, text, clock().now()); };

@@ -68,6 +68,7 @@ public:
     bool is_alone = false;                           ///< the cluster has no other replica
     bool awaits_acceptor = false;                    ///< see `cluster::awaits_acceptor`
     std::chrono::milliseconds command_time_limit{0}; ///< 0: none
+    key_group group{};
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
     decisions::limits decision_limits() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }

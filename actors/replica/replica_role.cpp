@@ -39,7 +39,8 @@ replica::options replica_options(const role_context& context) {
           std::move(file_options),
           config.members().latest().replicas().size() == 1,
           config.awaits_acceptor,
-          own.duration("command-time-limit")};
+          own.duration("command-time-limit"),
+          config.own_group()};
 }
 
 caf::expected<replica::recovered> recover_replica(environment& here, const replica::options& options) {

@@ -1,6 +1,7 @@
 // The cluster file's model: nodes, their ids, addresses and roles, the options of roles.
 #pragma once
 
+#include "synod/actors/role/machine/key_groups.hpp"
 #include "synod/actors/role/options.hpp"
 #include "synod/actors/role/timing.hpp"
 #include "synod/messages/configuration.hpp"
@@ -48,6 +49,8 @@ struct node_description {
   std::optional<endpoint> listen{}; ///< the address to bind instead of `address`; may be a wildcard
   std::optional<endpoint> http{};   ///< the address to bind for health checks and metrics
   std::vector<unsigned> groups{};   ///< the groups that the node runs; empty: all
+  /// The groups that prefer this node as their leader. `nullopt`: an even share of those that no node lists.
+  std::optional<std::vector<unsigned>> leads{};
 
   bool has(const std::string& role) const;
   bool has_paxos_role() const { return has("acceptor") || has("leader") || has("replica"); }
@@ -108,6 +111,7 @@ struct cluster {
   /// The values in the cluster file that `machine_options` does not use (`option_spec::is_first_value`).
   std::map<std::string, int64_t> ignored_machine_options;
 
+  key_group own_group() const { return {group.value_or(0), group_count}; }
   node_set nodes_with(const std::string& role) const;
   /// Returns the node, or null if the cluster has no such node.
   const node_description* find(node_id id) const;

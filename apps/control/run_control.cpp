@@ -29,6 +29,7 @@
 #include <spdlog/fmt/ranges.h>
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -49,6 +50,8 @@ int show_status(const synod::cluster& file, const std::string& only, bool json, 
   auto objects = nlohmann::json::array();
   std::string text;
   auto is_good = true;
+  auto is_brief = synod::has_groups(file) && !with_tables && only.empty();
+  auto summaries = is_brief ? summarize_groups(answers, window) : group_summaries{};
   for (unsigned group = 0; auto& reports : answers) {
     auto title = synod::has_groups(file) ? "group " + std::to_string(group++) + ": " : "";
     objects.push_back(reports.empty() ? nlohmann::json::array() : status_json(reports, window, only.empty()));
@@ -56,7 +59,7 @@ int show_status(const synod::cluster& file, const std::string& only, bool json, 
       continue;
     auto is_group_good = status_problems(reports, window, only.empty()).empty();
     is_good &= is_group_good;
-    auto summary = title.empty() || with_tables || !only.empty() ? std::nullopt : healthy_summary(reports, window);
+    auto summary = is_brief ? summaries.lines[group - 1] : std::nullopt;
     auto details = status_text(reports, window, only.empty()) + (with_tables ? status_tables(reports) : "");
     if (auto number = synod::has_groups(file) ? group - 1 : file.group; number && !is_group_good)
       details += fmt::format("\nThis advice concerns only group {0}. Its data directories are the subdirectories {0}, and its "
@@ -64,6 +67,7 @@ int show_status(const synod::cluster& file, const std::string& only, bool json, 
                              *number);
     text += summary ? title + *summary + "\n" : title.empty() ? details : title + (only.empty() ? "" : "\n") + details + "\n";
   }
+  text += summaries.shared_problems;
   if (auto lost = synod::has_groups(file) && only.empty() ? describe_lost_groups(answers) : std::nullopt)
     text += "PROBLEM: " + *lost + " [waiting]\n";
   std::cout << (json ? json_text(synod::has_groups(file) ? objects : objects.front()) + "\n" : text) << std::flush;
@@ -251,6 +255,10 @@ std::vector<unsigned> groups_with(const synod::cluster& file, const std::string&
 int run(const synod::registry& known, int argc, char** argv) {
   std::signal(SIGXFSZ, SIG_IGN); // A write beyond the file size limit then returns an error, like on a full disk.
   synod::forbid_core_dumps();
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) { // Each group needs its own links.
+    files.rlim_cur = files.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &files);
+  }
   std::string config_file = "/etc/synod/cluster.conf", node, directory, file, name;
   bool json = false;
   uint64_t slot = 0;

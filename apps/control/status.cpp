@@ -8,7 +8,7 @@
 #include "synod/messages/versions.hpp"
 
 #include <nlohmann/json.hpp>
-#include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <algorithm>
 #include <set>
@@ -254,11 +254,24 @@ std::string state_of(reports_ref reports, const node_report& report) {
   if (auto facts = report.leader(); report.leads())
     text += fmt::format(", leads under ballot {}{}", ballot_in(reports, ballot_of(facts.getBallot())),
                         facts.getLease() == lease_state::OFF ? "" : ", lease " + lease_text(facts));
+  if (report.status->getPreferredLeader() == report.node.name.c_str())
+    text += ", preferred";
   for (auto role : report.status->getRoles())
     if (auto facts = role.getInterceptor(); role.hasInterceptor()) // Heartbeats bypass it, so nothing else would reveal it.
       text += fmt::format(", interceptor {} has passed {} of {} messages", role.getRole().cStr(), facts.getPassed(),
                           facts.getDiverted());
   return text;
+}
+
+/// Returns why the preferred node does not lead, or an empty text if it does or if there is none.
+std::string preference_text(reports_ref reports) {
+  auto source = std::ranges::find_if(reports, [](auto& report) { return report.status && report.status->hasPreferredLeader(); });
+  std::string name = source == reports.end() ? "" : source->status->getPreferredLeader().cStr();
+  auto own = std::ranges::find_if(reports, [&](auto& report) { return report.node.name == name; });
+  if (own == reports.end() || own->leads())
+    return "";
+  std::string reason = own->status ? own->status->getPreferenceDelay().cStr() : "is unreachable";
+  return fmt::format("the preferred leader {} {}", name, reason.empty() ? "does not lead" : reason);
 }
 
 std::string summary_table(reports_ref reports) {
@@ -306,22 +319,59 @@ std::string status_text(reports_ref reports, uint64_t window, bool covers_all_no
   auto problems = status_problems(reports, window, covers_all_nodes);
   auto text = (covers_all_nodes ? verdict_of(reports, problems) : "") + summary_table(reports) + upgrade_text(reports)
               + hash_key_text(reports);
+  if (auto unmet = preference_text(reports); !unmet.empty())
+    text += "\nNote: " + unmet + ".\n";
   for (auto& problem : problems)
     if (!problem.is_consequence)
       text += fmt::format("\nPROBLEM: {} [{}]\n", problem.text, problem.code);
   return text;
 }
 
-std::optional<std::string> healthy_summary(reports_ref reports, uint64_t window) {
+namespace {
+
+/// Returns one line, or `nullopt` unless all nodes but those of the `shared` problems are healthy.
+std::optional<std::string> group_summary(reports_ref reports, const std::vector<cluster_problem>& shared) {
   auto leader = std::ranges::find_if(reports, &node_report::leads);
-  auto can_write = [](auto& report) { return is_reliable(report) && report.status->getHealth().getNoWrites().size() == 0; };
-  if (leader == reports.end() || !status_problems(reports, window).empty() || !std::ranges::all_of(reports, can_write)
-      || !upgrade_text(reports).empty() || !hash_key_text(reports).empty())
+  auto is_known = [&](auto& report) {
+    return std::ranges::count(shared, report.node.name, &cluster_problem::node) > 0
+           || (report.status && is_reliable(report) && report.status->getHealth().getNoWrites().size() == 0);
+  };
+  if (leader == reports.end() || !std::ranges::all_of(reports, is_known) || !upgrade_text(reports).empty()
+      || !hash_key_text(reports).empty() || !any_server(reports, [](auto health) { return health.getNoWrites().size() == 0; }))
     return std::nullopt;
   std::string names;
   for (auto& report : reports)
     names += " " + report.node.name;
-  return fmt::format("healthy, and {}; node {} leads; nodes:{}", survival_text(reports), leader->node.name, names);
+  auto unmet = preference_text(reports);
+  return fmt::format("{}, and {}; node {} leads{}; nodes:{}", shared.empty() ? "healthy" : "serves", survival_text(reports),
+                     leader->node.name, unmet.empty() ? "" : " (" + unmet + ")", names);
+}
+
+} // namespace
+
+group_summaries summarize_groups(const std::vector<std::vector<node_report>>& groups, uint64_t window) {
+  std::vector<std::vector<cluster_problem>> causes;
+  std::map<std::pair<std::string, std::string>, std::set<unsigned>> groups_with; // by code and node
+  for (unsigned group = 0; group < groups.size(); ++group) {
+    std::erase_if(causes.emplace_back(status_problems(groups[group], window)), [](auto& one) { return one.is_consequence; });
+    for (auto& cause : causes.back())
+      groups_with[{cause.code, cause.node}].insert(group);
+  }
+  auto sharing = [&](const cluster_problem& cause) -> auto& {
+    return groups_with.at({cause.code, cause.node});
+  };
+  group_summaries all;
+  std::set<const void*> reported;
+  for (unsigned group = 0; group < groups.size(); ++group) {
+    auto is_shared = std::ranges::all_of(causes[group], [&](auto& cause) { return sharing(cause).size() > 1; });
+    if (!all.lines.emplace_back(is_shared ? group_summary(groups[group], causes[group]) : std::nullopt))
+      continue;
+    for (auto& cause : causes[group])
+      if (reported.insert(&sharing(cause)).second)
+        all.shared_problems += fmt::format("\nPROBLEM in the groups {}, shown for group {}: {} [{}]\n",
+                                           fmt::join(sharing(cause), ", "), group, cause.text, cause.code);
+  }
+  return all;
 }
 
 std::string status_tables(reports_ref reports) {

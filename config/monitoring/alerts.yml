@@ -1,10 +1,10 @@
 # Alert rules for Prometheus. The annotation `action` is the first thing to do; `runbook_url` has the rest.
-# Each cluster needs its own job. Only the first two rules name it.
+# Each cluster and each group needs its own job, whose name starts with "synod".
 groups:
   - name: synod
     rules:
       - alert: SynodNodeDown
-        expr: up{job="synod"} == 0
+        expr: up{job=~"synod.*"} == 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -12,7 +12,7 @@ groups:
           action: "Read journalctl -u synod-node@NAME on that host, and start the node."
           runbook_url: "file:///usr/share/doc/synod/config/manual/operators/runbook.md#synodnodedown"
       - alert: SynodClusterDown
-        expr: absent(up{job="synod"} == 1)
+        expr: max by (job) (up{job=~"synod.*"}) == 0 or absent(up{job=~"synod.*"})
         for: 15s
         labels: {severity: critical}
         annotations:

@@ -9,7 +9,7 @@
 #include "synod/actors/node/storage/verify.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/key_groups.hpp"
+#include "synod/actors/role/machine/key_groups.hpp"
 #include "synod/apps/store/with_gateway.hpp"
 #include "synod/apps/store/with_store.hpp"
 

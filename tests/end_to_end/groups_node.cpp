@@ -1,11 +1,11 @@
 // Counters in groups, as a node and as a client. With MAY_BLOCK in the environment, the state machine has a thread of its own.
 // With HAS_OWN_HANDLER, the program handles SIGABRT itself.
-// Usage: groups-node OPTION ...              runs `node_groups` until SIGTERM
+// Usage: groups-node OPTION ...              uses `run_program`
 //        groups-node client CLUSTER-FILE     uses `connect_groups` until standard input ends
 // Both read these commands from standard input, and answer each with a line of JSON:
 //   start IN-FLIGHT BYTES MILLISECONDS       starts writes of that size, whose `apply` takes that time
 //   stop                                     ends them, and compares each counter with its acknowledged writes
-//   add GROUP, crash GROUP, status
+//   add GROUP, crash GROUP, hang GROUP, owner GROUP, status
 #include "synod/actors/role/internal/system_random.hpp"
 #include "synod/synod.hpp"
 
@@ -33,6 +33,7 @@ struct value {
   std::string key;
 };
 struct crash {};
+struct owner {}; // Returns the keys from "0" to "9" that the group owns.
 
 struct counters {
   std::map<std::string, int64_t> by_key;
@@ -42,11 +43,20 @@ struct counters {
     return ++by_key[x.key];
   }
   void apply(const crash&) { std::abort(); }
+  std::string apply(const owner&, synod::step& at) {
+    std::string keys = "0123456789";
+    std::erase_if(keys, [&](char key) { return !at.group.owns({&key, 1}); });
+    return keys;
+  }
   int64_t query(const value& x) const { return by_key.contains(x.key) ? by_key.at(x.key) : 0; }
 };
 
 synod::machine<counters> described() {
-  auto machine = synod::machine<counters>("counters").command<add>("add").command<value>("value").command<crash>("crash");
+  auto machine = synod::machine<counters>("counters")
+                   .command<add>("add")
+                   .command<value>("value")
+                   .command<crash>("crash")
+                   .command<owner>("owner");
   return std::getenv("MAY_BLOCK") ? machine.may_block() : machine;
 }
 
@@ -140,6 +150,10 @@ void read_commands(const synod::group_clients<counters>& clients, const synod::n
         answer = clients[first].call(add{"counter"}, std::chrono::seconds{second > 0 ? second : 120}).get();
       else if (command == "crash")
         clients[first].call(crash{}, writers::patience).get();
+      else if (command == "hang")
+        clients[first].call(add{"counter", "", 3'600'000});
+      else if (command == "owner")
+        answer = clients[first].call(owner{}, writers::patience).get();
       else if (node)
         answer = status_of(*node);
     } catch (const synod::error& why) {
@@ -160,21 +174,13 @@ int main(int argc, char** argv) try {
   }
   if (std::getenv("HAS_OWN_HANDLER"))
     std::signal(SIGABRT, [](int) { std::_Exit(9); });
-  sigset_t stops;
-  sigemptyset(&stops);
-  sigaddset(&stops, SIGTERM);
-  pthread_sigmask(SIG_BLOCK, &stops, nullptr);
-  auto options = synod::node_options::parse(argc, argv);
-  synod::node_groups node{described(), options};
-  std::cout << "ready node=" << options.name << std::endl;
-  std::thread{[&] { read_commands(node.clients(), &node); }}.detach();
-  std::thread{[&] {
-    int received = 0;
-    sigwait(&stops, &received);
-    node.stop();
-  }}.detach();
-  node.wait();
-  std::_Exit(0); // A thread still reads standard input.
+  return synod::run_program(described(), argc, argv, [](auto& node, const std::stop_token& stop) {
+    std::thread{[&node] { read_commands(node.clients(), &node); }}.detach();
+    std::latch stopped{1};
+    std::stop_callback at_stop{stop, [&] { stopped.count_down(); }};
+    stopped.wait();
+    std::cerr << "the program has stopped its work\n";
+  });
 } catch (const synod::start_error& why) {
   std::cerr << "error: " << why.what() << std::endl;
   return why.is_bad_input() ? 2 : 1;

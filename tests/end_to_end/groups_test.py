@@ -1,8 +1,10 @@
 """Groups and the preferred leader, with real processes."""
 
+import binascii
 import json
 import os
 import pathlib
+import resource
 import shutil
 import signal
 import subprocess
@@ -40,6 +42,122 @@ def test_running_nodes_follow_an_edit_of_the_preferred_leader(start):
     cluster.extra = '[leader]\npreferred = "b"\n'
     cluster.place()
     cluster.await_leaders("b")
+
+
+def test_the_key_leads_moves_the_leaders_of_running_nodes_and_the_status_explains_a_delay(start):
+    cluster = start(Groups(2))
+    cluster.await_leaders("ab")
+    cluster.leads = {"a": []}
+    cluster.place()
+    cluster.await_leaders("bc")
+    cluster.must("--group=0", "move-leader", "c")
+    wait_until(lambda: "the preferred leader b waits 10 minutes" in cluster.ctl("status").stdout, "the status has the reason")
+    own = json.loads(cluster.must("--group=0", "--json", "status"))[1]["own"]["node"]
+    assert (own["preferred"], own["preference delay"]) == ("yes", 3)
+
+    cluster.kill("a")
+    report = cluster.ctl("status").stdout
+    assert report.count("PROBLEM") == 1 and len(report.splitlines()) == 4 and "node a" in report, report
+    cluster.leads = {"a": [0]}
+    cluster.write_config(cluster.dir + "/other.conf", cluster.layout)
+    cluster.launch("a", config=cluster.dir + "/other.conf")
+    wait_until(lambda: "the cluster files differ in the preferred leader" in cluster.ctl("status").stdout, "the difference", 60)
+
+
+def test_run_program_raises_the_limit_on_files_reloads_drains_and_stops_during_an_endless_command(start):
+    if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 4096:
+        pytest.skip("the hard limit on open files is too low")
+    cluster = Groups(12, "a", top='drain-time = "1s"\n')
+    cluster.base_environment = {**cluster.base_environment, "MAY_BLOCK": "1"}
+    cluster.command_prefix = lambda name: ["prlimit", "--nofile=64:4096"]
+    start(cluster).await_health()
+    cluster.signal("a", signal.SIGHUP)
+    wait_until(lambda: cluster.logged("a", "SIGHUP was received") == 12, "all groups reload")
+    assert cluster.terminate("a", 60) == 0
+    log = pathlib.Path(cluster.log("a")).read_text()
+    assert log.rindex("drain_time_ms=1000") < log.index("the program has stopped its work") < log.index("shutting down")
+
+    cluster.start("a")
+    assert cluster.ask("a", "add 3") == 1
+    cluster.ask("a", "hang 3")
+    wait_until(lambda: "group 3: the call has timed out" in str(cluster.ask("a", "add 3 1")), "a timeout names its group")
+    assert cluster.terminate("a", 60) == 1
+
+
+def test_each_group_knows_its_own_keys(start):
+    cluster = start(Groups(3, "a"))
+    for group in range(3):
+        expected = "".join(key for key in "0123456789" if binascii.crc_hqx(key.encode(), 0) % 16384 * 3 // 16384 == group)
+        assert cluster.ask("a", "owner %d" % group) == expected != ""
+
+
+@pytest.mark.long
+def test_a_node_finds_a_group_whose_members_have_all_changed_while_it_was_away(start):
+    cluster = Groups(2, "ab")
+    cluster.place(a=[0], b=[1])
+    start(cluster)
+    assert cluster.ask("a", "add 1") == 1
+    cluster.signal("a", signal.SIGSTOP)
+    cluster.place(c=[1])
+    cluster.start("c")
+    cluster.must("--group=1", "apply")
+    cluster.must("--group=1", "remove-node", "b")
+    assert cluster.processes["b"].wait(60) == 0
+    cluster.place(b=[])
+    os.rename(cluster.config, cluster.config + ".later")
+    cluster.signal("a", signal.SIGCONT)
+    wait_until(lambda: cluster.ask("a", "status")["why"].startswith("group 1: no replica"), "the node is unready", 60)
+    assert not cluster.ask("a", "status")["ready"]
+    os.rename(cluster.config + ".later", cluster.config)
+    assert cluster.ask("a", "add 1") == 2
+    wait_until(lambda: cluster.ask("a", "status")["ready"], "the node is ready", 60)
+
+
+def test_the_daily_backup_deletes_old_directories_and_leftovers(start):
+    cluster = start(Groups(2, "a"))
+    cluster.await_health()
+    tools, backups = pathlib.Path(cluster.dir, "tools"), pathlib.Path(cluster.dir, "backups")
+    for directory in tools, backups / "unverified/x", backups / "unverified.0123abcd.new/x":
+        directory.mkdir(parents=True)
+    (tools / "synod-ctl").write_text('#!/bin/sh\nexec %s/synod-ctl --config-file=%s "$@"\n' % (BIN, cluster.config))
+    (tools / "synod-ctl").chmod(0o700)
+    script = pathlib.Path(__file__).parents[2] / "config/debian/rotate-backups"
+    for _ in range(3):
+        subprocess.run(["sh", script, backups, "2"], env={"PATH": "%s:%s" % (tools, os.environ["PATH"])}, check=True)
+    assert sorted(path.name[:2] for path in backups.iterdir()) == ["2-", "3-"]
+
+
+def test_directories_that_have_only_waited_accept_another_number_of_groups(start):
+    cluster = Groups(2, "a")
+    cluster.auto_bootstrap = False
+    cluster.place()
+    start(cluster)
+    for count in 3, 1, 2:
+        assert cluster.terminate("a") == 0
+        cluster.count = count
+        cluster.place()
+        cluster.start("a")
+    cluster.must("init")
+    assert cluster.ask("a", "add 1") == 1
+
+
+def test_the_same_command_completes_an_interrupted_restore_of_groups(start):
+    cluster = start(Groups(3, "a"))
+    assert [cluster.ask("a", "add %d" % group) for group in range(3)] == [1, 1, 1]
+    backup, data = cluster.dir + "/backup", cluster.data("a")
+    cluster.must("backup", backup)
+    cluster.kill("a")
+    shutil.rmtree(data)
+    for group in 0, 1:
+        cluster.must("--group=%d" % group, "restore", backup, data)
+    os.remove(data + "/1/identity")  # The kill has come before the last file.
+    pathlib.Path(data, "1/restoring.new").touch()
+    assert "group 0 keeps the data of an earlier restore" in cluster.ctl("restore", backup, data).stderr
+    assert "never overwrites data" in cluster.ctl("restore", backup, data).stderr
+    cluster.start("a")
+    assert [cluster.ask("a", "add %d" % group) for group in range(3)] == [2, 2, 2]
+    cluster.must("--group=2", "restore", backup, cluster.dir + "/2")
+    assert os.listdir(cluster.dir + "/2") == ["2"]
 
 
 def test_synod_ctl_covers_all_groups(start):

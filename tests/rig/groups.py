@@ -24,6 +24,7 @@ class Groups(Cluster):
     def __init__(self, count, names="abc", network=None, program="groups-node", state_machine="counters", **options):
         self.count, self.network = count, network
         self.groups = {}  # by node; a missing node runs all groups
+        self.leads = {}  # likewise
         self.first_ports = {}
         super().__init__(dict.fromkeys(names, PAXOS_ROLES), program=program, state_machine=state_machine, **options)
 
@@ -48,7 +49,8 @@ class Groups(Cluster):
         return "127.0.0.1:%d" % self.first_ports[name]
 
     def client_ports(self, name):
-        return "groups = %s\n" % self.groups[name] if name in self.groups else ""
+        keys = {"groups": self.groups, "leads": self.leads}
+        return "".join("%s = %s\n" % (key, by_node[name]) for key, by_node in keys.items() if name in by_node)
 
     def command_prefix(self, name):
         return self.network.on(name) if self.network else []

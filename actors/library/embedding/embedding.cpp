@@ -48,6 +48,7 @@ void check_node(const cluster& file, const std::string& node, const std::filesys
   }
   try {
     local_disk files;
+    forget_other_group_count(files, file, node, directory);
     throw_start_error(check_group_directories(files, file, node, directory));
   } catch (const std::system_error&) { // There are no threads for the disk.
     throw start_error{text_of(std::current_exception()), false};
@@ -98,6 +99,8 @@ embedding::embedding(const registry* known, const basic_machine* described, embe
     hooks_{hooks ? *hooks : program_hooks{library_options()}},
     is_program_{hooks != nullptr},
     process_id_{::getpid()} {
+  if (hooks_.has_client)
+    hooks_.process_options.spawn_client = library_options().spawn_client;
   if (!described)
     return;
   known_->add(*described);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/library/typed_client.hpp"
-#include "synod/actors/role/key_groups.hpp"
+#include "synod/actors/role/machine/key_groups.hpp"
 
 #include <mutex>
 

@@ -87,6 +87,8 @@ basic_node::basic_node(const registry* known, const basic_machine* described, no
   group_ = config.group;
   options.data_directory = directory_of(config, options.data_directory);
   process_->name_group_in_log(config);
+  if (hooks && config.groups_in_process > 1) // The program continues with its other groups.
+    process_->end_at_removal();
   auto connects = !options.config_file.empty();
   if (!connects)
     name_ = config.nodes.front().name;

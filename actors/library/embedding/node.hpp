@@ -171,8 +171,9 @@ public:
   node(const registry& known, node_options options) requires std::is_void_v<State>
     : basic_node{&known, nullptr, std::move(options)} {}
   /// \cond
-  node(const registry* known, const basic_machine* described, node_options options, const cluster& derived)
-    : basic_node{known, described, std::move(options), nullptr, &derived} {}
+  node(const registry* known, const basic_machine* described, node_options options, const cluster& derived,
+       const program_hooks* hooks)
+    : basic_node{known, described, std::move(options), hooks, &derived} {}
   /// \endcond
 
   /// Returns a client that prefers this node's replica. All clients of a node share one session and its limits.

@@ -23,8 +23,9 @@ namespace {
 /// first exception.
 void for_each_group(const std::vector<unsigned>& groups, const std::function<void(unsigned)>& work) {
   std::vector<std::future<void>> calls;
+  auto policy = groups.size() > 1 ? std::launch::async | std::launch::deferred : std::launch::deferred;
   for (auto group : groups) // Without further threads, `wait` does the work.
-    calls.push_back(std::async(std::launch::async | std::launch::deferred, work, group));
+    calls.push_back(std::async(policy, work, group));
   for (auto& call : calls)
     call.wait();
   for (auto& call : calls)
@@ -57,19 +58,23 @@ public:
       options_.on_fatal = once_only(std::move(options_.on_fatal));
   }
 
-  void start(const registry* known, node_factory make) {
+  void start(const registry* known, node_factory make, const hooks_factory& hooks_of) {
     auto local = choose_hosted_groups();
-    for (auto group : local)
+    std::map<unsigned, program_hooks> hooks;
+    for (auto group : local) {
       nodes[group] = nullptr;
+      if (hooks_of)
+        has_clients_ = (hooks[group] = hooks_of(group_of(file_, group))).has_client;
+    }
     for_each_group(local, [&](unsigned group) {
       auto config = group_of(file_, group);
       config.groups_in_process = static_cast<unsigned>(local.size());
-      auto& started = nodes.at(group) = make(known, described().get(), options_, config);
+      auto& started = nodes.at(group) = make(known, described().get(), options_, config, hooks_of ? &hooks.at(group) : nullptr);
       backends->set(group, started->backend());
     });
     for (unsigned group = 0; group < file_.group_count; ++group)
       if (!nodes.contains(group))
-        connect(file_, group);
+        connect(group);
     running_ = {local.begin(), local.end()};
     for (auto group : local)
       watchers_.push_back(std::async(std::launch::async, [this, group] { watch(group); }));
@@ -109,6 +114,8 @@ public:
         watcher.wait();
   }
 
+  /// Returns whether the node needs the group of other processes, and reaches none of its replicas.
+  bool lacks(unsigned group) const { return !options_.group && is_unreached_->at(group); }
   const std::shared_ptr<const basic_machine>& described() const { return reader_.described(); }
 
   std::map<unsigned, std::shared_ptr<basic_node>> nodes; ///< constant after `start`
@@ -147,20 +154,20 @@ private:
     return remaining.empty() ? listed : remaining;
   }
 
-  void connect(const cluster& file, unsigned group) {
-    const connect_options outside{.logger = options_.logger, .client = options_.client};
-    backends->set(group, start_outside_client(group_of(file, group), described().get(), outside));
-  }
-
   /// Prefers the present file, because the members at the start may all have gone.
-  void connect_after_removal(unsigned group) {
+  void connect(unsigned group) {
+    if (!has_clients_)
+      return;
     auto file = file_;
     try {
       if (auto edited = reader_.read(options_.config_file, options_.secret_file); edited.group_count == file.group_count)
         file = std::move(edited);
     } catch (const start_error&) { // The operator may be editing it.
     }
-    connect(file, group);
+    auto note_contact = [flags = is_unreached_, group](bool is_connected) { flags->at(group) = !is_connected; };
+    note_contact(false);
+    const connect_options outside{.logger = options_.logger, .client = options_.client};
+    backends->set(group, start_outside_client(group_of(file, group), described().get(), outside, {}, note_contact));
   }
 
   void watch(unsigned group) {
@@ -168,7 +175,7 @@ private:
     try {
       nodes.at(group)->wait();
       if (!is_stopping_ && has_groups(file_))
-        connect_after_removal(group);
+        connect(group);
       nodes.at(group)->stop();
     } catch (const error&) {
       failure = std::current_exception();
@@ -184,6 +191,10 @@ private:
   const embedding reader_; // only reads the cluster file
   node_options options_;
   cluster file_;
+  bool has_clients_ = true;
+  // By group. Shared, because the clients may outlive this object.
+  std::shared_ptr<std::array<std::atomic<bool>, max_groups>> is_unreached_ =
+    std::make_shared<std::array<std::atomic<bool>, max_groups>>();
   std::atomic<bool> is_stopping_ = false;
 
   mutable std::mutex mutex_; // for the next three members
@@ -195,11 +206,11 @@ private:
 };
 
 basic_node_groups::basic_node_groups(const registry* known, const basic_machine* described, node_options options,
-                                     node_factory make) {
+                                     node_factory make, const hooks_factory& hooks_of) {
   check_may_wait("the constructor of node_groups");
   runner_ = std::make_shared<runner>(known, described, std::move(options));
   try {
-    runner_->start(known, make);
+    runner_->start(known, make, hooks_of);
   } catch (const std::system_error&) { // There are no further threads.
     runner_->stop();
     throw start_error{text_of(std::current_exception()), false};
@@ -241,6 +252,14 @@ node_status basic_node_groups::status() const {
   for (unsigned group = 0; group < parts.size(); ++group)
     if (parts[group])
       add_status(all, *parts[group], group);
+    else if (runner_->lacks(group))
+      add_status(all,
+                 {.why_not_ready = "no replica of the other nodes answers",
+                  .leader{},
+                  .failures_tolerated = UINT_MAX,
+                  .members{},
+                  .problems{}},
+                 group);
   return all;
 }
 

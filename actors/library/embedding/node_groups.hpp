@@ -10,14 +10,20 @@ namespace synod {
 /// throw `std::logic_error` in the loop of any group.
 class basic_node_groups {
 public:
+  /// \cond
+  /// For `run_node`. Gets each local group before any of them starts.
+  using hooks_factory = std::function<program_hooks(const cluster& group)>;
+  /// \endcond
+
   basic_node_groups(const basic_node_groups&) = delete;
   basic_node_groups& operator=(const basic_node_groups&) = delete;
   ~basic_node_groups();
 
   /// Returns the numbers of the groups that this process runs, without those that have left it.
   std::vector<unsigned> hosted_groups() const;
-  /// Asks these groups at the same time. The node is ready if all of them are, and survives as many failures as the weakest one.
-  /// Problems and reasons name their group. With several groups, ask `group(g)` for the leader and the members.
+  /// Asks these groups at the same time. The node is ready if all of them are, and if it reaches a replica of each other
+  /// group, unless `node_options::group` is set. It survives as many failures as the weakest local group. Problems and reasons
+  /// name their group. With several groups, ask `group(g)` for the leader and the members.
   node_status status() const;
 
   /// Waits until another thread has called `stop`, or until an operator has removed the node from all its groups. Throws `error`
@@ -28,9 +34,11 @@ public:
 
 protected:
   /// \cond
-  using node_factory = std::shared_ptr<basic_node> (*)(const registry*, const basic_machine*, node_options, const cluster&);
+  using node_factory = std::shared_ptr<basic_node> (*)(const registry*, const basic_machine*, node_options, const cluster&,
+                                                       const program_hooks*);
 
-  basic_node_groups(const registry* known, const basic_machine* described, node_options options, node_factory make);
+  basic_node_groups(const registry* known, const basic_machine* described, node_options options, node_factory make,
+                    const hooks_factory& hooks_of = {});
   basic_node& node_of(unsigned group) const;
   std::shared_ptr<const group_backends> backends() const;
   std::shared_ptr<const basic_machine> described() const;
@@ -42,7 +50,8 @@ private:
 };
 
 /// Runs a `node` for each group that the cluster file gives to this node, or only for `node_options::group`. A file without
-/// groups counts as one group. The constructor needs no other node, and the destructor calls `stop`.
+/// groups counts as one group. The constructor needs no other node, and the destructor calls `stop`. This class leaves signals
+/// and limits to its program; `run_program` handles those too.
 ///
 ///     synod::node_groups node{machine, synod::node_options::parse(argc, argv)};
 ///     node.clients().of("alice").call(deposit{"alice", 5}).get();
@@ -66,6 +75,10 @@ public:
   /// With any state machine of `known`. The clients then offer `call_words` and `query_words`.
   node_groups(const registry& known, node_options options) requires std::is_void_v<State>
     : basic_node_groups{&known, nullptr, std::move(options), make_node} {}
+  /// \cond
+  node_groups(const registry* known, const basic_machine* described, node_options options, const hooks_factory& hooks_of)
+    : basic_node_groups{known, described, std::move(options), make_node, hooks_of} {}
+  /// \endcond
 
   /// Returns the clients of all groups. They reach the groups of other processes as `connect` does, also after `stop`.
   group_clients<State> clients() const { return {backends(), described()}; }
@@ -75,8 +88,8 @@ public:
 
 private:
   static std::shared_ptr<basic_node> make_node(const registry* known, const basic_machine* described, node_options options,
-                                               const cluster& derived) {
-    return std::make_shared<node<State>>(known, described, std::move(options), derived);
+                                               const cluster& derived, const program_hooks* hooks) {
+    return std::make_shared<node<State>>(known, described, std::move(options), derived, hooks);
   }
 };
 

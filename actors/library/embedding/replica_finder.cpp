@@ -1,6 +1,9 @@
 #include "synod/actors/library/embedding/replica_finder.hpp"
 
+#include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/config/config_files.hpp"
+#include "synod/actors/node/config/groups.hpp"
+#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
@@ -18,9 +21,7 @@ class replica_finder : public caf::event_based_actor {
 public:
   replica_finder(caf::actor_config& config, std::shared_ptr<const replica_finder_options> options)
     : event_based_actor{config}, options_{std::move(options)}, keys_{std::make_shared<cluster_keys>(options_->config)} {
-    for (auto& node : options_->config.nodes)
-      if (node.has("replica"))
-        add(node.name, node.address, true);
+    use_file(options_->config);
   }
 
   caf::behavior make_behavior() override {
@@ -55,16 +56,35 @@ private:
     endpoint address;
     node_id number; // identifies the target for the client
     connector_actor connector;
-    bool is_in_file;
+    bool is_in_file = false;
     bool is_busy = false;
     bool is_replaced = false;
+    bool answers = false;         // the latest request on the present link
     caf::strong_actor_ptr node{}; // null while disconnected
     caf::error problem = runtime_failure("it does not answer");
   };
 
-  void add(const std::string& name, const endpoint& address, bool is_in_file) {
-    if (auto key = to_string(address); !targets_.contains(key))
-      targets_.emplace(key, target{name, address, ++last_number_, spawn_connector(system(), keys_, {}), is_in_file});
+  target& add(const std::string& name, const endpoint& address) {
+    auto key = to_string(address);
+    if (!targets_.contains(key))
+      targets_.emplace(key, target{name, address, ++last_number_, spawn_connector(system(), keys_, {})});
+    return targets_.at(key);
+  }
+
+  void use_file(const cluster& config) {
+    for (auto& [key, to] : targets_)
+      to.is_in_file = false;
+    for (auto& node : config.nodes)
+      if (node.has("replica"))
+        add(node.name, node.address).is_in_file = true;
+  }
+
+  /// Ignores a file that cannot be read, because the operator may be editing it.
+  void read_file_again() {
+    auto& known = options_->config;
+    auto file = read_cluster(known.path, built_in().accept_unknown(), known.secret_file);
+    if (file && (file = select_group(*file, known.group)) && file->name == known.name)
+      use_file(*file);
   }
 
   /// A client stays with the first replica that it reaches. The clients of all groups would otherwise use the same node, which
@@ -78,6 +98,11 @@ private:
   void on_tick() {
     delayed_send(this, retry_interval, tick_atom_v);
     auto asks_all = ++ticks_ % ticks_per_hello == 0;
+    auto is_connected = std::ranges::any_of(targets_, [](auto& entry) { return entry.second.answers; });
+    if (options_->on_contact)
+      options_->on_contact(is_connected);
+    if (asks_all && !is_connected && !options_->config.path.empty())
+      read_file_again();
     if (auto& file = options_->config.secret_file; asks_all && !file.empty())
       if (auto secrets = read_secrets(file)) // The operator may change the secret.
         keys_->replace(*secrets);
@@ -110,6 +135,7 @@ private:
       return on_replaced(key);
     auto& to = targets_.at(key);
     to.is_busy = false;
+    to.answers = true;
     if (std::exchange(to.node, node) != node) {
       monitor(node);
       options_->log->info("connected with node {0}; peer={0}", to.name);
@@ -143,7 +169,7 @@ private:
           return entry.second.name == member.name && (entry.second.node || entry.second.is_busy);
         };
         if (std::none_of(targets_.begin(), targets_.end(), is_known))
-          add(member.name, address, false);
+          add(member.name, address);
       }
     std::erase_if(targets_, [&](auto& entry) {
       auto& to = entry.second;
@@ -156,7 +182,7 @@ private:
 
   void on_failure(const std::string& key, const caf::error& problem) {
     auto& to = targets_.at(key);
-    to.is_busy = false;
+    to.is_busy = to.answers = false;
     if (text_of(std::exchange(to.problem, problem)) != text_of(problem))
       options_->log->warn("cannot use node {0} at {1}: {2}; retrying; peer={0}", to.name, key, text_of(problem));
     report_outcome();
@@ -167,6 +193,7 @@ private:
       if (to.node.get() == caf::actor_cast<caf::actor_control_block*>(down.source)) {
         options_->log->info("lost connection to node {0}: {1}; peer={0}", to.name, text_of(down.reason));
         to.node = nullptr;
+        to.answers = false;
         for (auto* role : {"node", "replica"})
           caf::anon_send(options_->client, peer{to.number, role, nullptr});
       }

@@ -20,10 +20,13 @@ struct replica_finder_options {
   /// Called once in the loop: without an error when the first replica is reached, or else after the timeout or when all nodes
   /// have refused. The actor keeps trying in any case. May be empty.
   std::function<void(const caf::error& problem)> on_outcome;
+  /// Gets whether some replica answers, four times a second in the loop. May be empty.
+  std::function<void(bool is_connected)> on_contact;
 };
 
 /// Spawns an actor that connects to each node with a replica, and reconnects after a loss. A node passes the client's messages on
 /// to its replica. The actor also asks the nodes for their members, so that it finds nodes that the cluster file lacks.
+/// While no replica answers, it reads the file again every five seconds, because all members may have changed.
 ///
 /// Bound: one link and one thread for each replica of the cluster file and of the latest configuration.
 caf::actor spawn_replica_finder(caf::actor_system& system, replica_finder_options options);

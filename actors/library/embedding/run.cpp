@@ -2,6 +2,7 @@
 
 #include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/library/embedding/local_cluster.hpp"
+#include "synod/actors/library/embedding/service_reports.hpp"
 #include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/command_line/program_options.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
@@ -13,6 +14,7 @@
 #include "synod/actors/node/logging/service_manager.hpp"
 #include "synod/actors/node/process/memory_limits.hpp"
 #include "synod/actors/node/process/process.hpp"
+#include "synod/actors/node/storage/group_directories.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/role/definition.hpp"
@@ -48,6 +50,7 @@ namespace {
 
 constexpr std::chrono::seconds max_shutdown_time{8};  // after the drain time
 constexpr std::chrono::seconds default_drain_time{2}; // for a node with an HTTP port
+constexpr std::chrono::seconds max_return_time{3};    // of a `node_function`, within the shutdown
 constexpr int removal_tries = 5;
 
 // Set before the second thread starts.
@@ -144,7 +147,7 @@ rlim_t raise_descriptor_limit(const cluster& config, size_t nodes, size_t client
   auto reserved_of = [&](rlim_t open_files) {
     auto share = open_files / nodes;
     auto unauthenticated = config.users_file.empty() ? 0 : socket_server::spare_sockets_for(share);
-    return 24 + 2 * config.nodes.size() + nodes * (11 + listener::max_pending_for(share))
+    return (24 + 2 * config.nodes.size()) * config.groups_in_process + nodes * (11 + listener::max_pending_for(share))
            + client_ports * (socket_server::max_arriving_for(share) + unauthenticated)
            + http_ports * descriptors_of_http_port(share);
   };
@@ -196,20 +199,21 @@ public:
   }
 
   /// Call it after all nodes have started. An earlier SIGHUP needs no reload, because changed files are also found by polling.
-  void mark_started(process& running, std::chrono::milliseconds drain_time) {
+  void mark_started(std::vector<process*> running, std::chrono::milliseconds drain_time) {
     std::lock_guard guard{mutex_};
     drain_time_ = drain_time;
-    running_ = &running;
+    running_ = std::move(running);
   }
 
   void wait() { has_drained_.wait(); }
 
 private:
   [[noreturn]] void run() {
-    for (int received = 0; sigwait(&waited_for_, &received) == 0 && received == SIGHUP && hangup_ == on_hangup::reload;)
-      if (std::lock_guard guard{mutex_}; running_)
-        running_->reload_credentials();
-    if (std::lock_guard guard{mutex_}; !running_) {
+    for (int received = 0; sigwait(&waited_for_, &received) == 0 && received == SIGHUP && hangup_ == on_hangup::reload;) {
+      std::lock_guard guard{mutex_};
+      std::ranges::for_each(running_, &process::reload_credentials);
+    }
+    if (std::lock_guard guard{mutex_}; running_.empty()) {
       auto done = std::async(std::launch::async, on_abandoned_);
       done.wait_for(std::chrono::seconds{1});
       abandon_start();
@@ -224,7 +228,8 @@ private:
   void drain() {
     notify_service_manager(
       fmt::format("STOPPING=1\nEXTEND_TIMEOUT_USEC={}", 2 * (drain_time_ + max_shutdown_time) / std::chrono::microseconds{1}));
-    running_->announce_stop(drain_time_);
+    for (auto* one : running_)
+      one->announce_stop(drain_time_);
     auto end = std::chrono::steady_clock::now() + drain_time_;
     for (std::chrono::nanoseconds left; (left = end - std::chrono::steady_clock::now()).count() > 0;) {
       timespec limit{left / std::chrono::seconds{1}, (left % std::chrono::seconds{1}).count()};
@@ -237,17 +242,21 @@ private:
   on_hangup hangup_;
   std::chrono::milliseconds drain_time_{0};
   std::mutex mutex_;
-  process* running_ = nullptr; // null during the start
+  std::vector<process*> running_; // one for each group; empty during the start
   std::function<void()> on_abandoned_ = [] {};
   std::latch has_drained_{1};
 };
 
 /// A node counts as crashed as soon as it runs. Returns the function that corrects this if a signal ends a long start.
-std::function<void()> crash_undo_for(const std::filesystem::path& directory) {
+std::function<void()> crash_undo_for(const std::vector<fs::path>& directories) {
   local_disk files;
-  return [directory, before = crash_count::read(files, directory)] {
+  std::map<fs::path, uint32_t> before;
+  for (auto& directory : directories)
+    before[directory] = crash_count::read(files, directory);
+  return [before] {
     local_disk later;
-    crash_count::take_back_start(later, directory, before);
+    for (auto& [directory, count] : before)
+      crash_count::take_back_start(later, directory, count);
   };
 }
 
@@ -337,64 +346,136 @@ program_hooks hooks_for(const common_program_options& options) {
   return hooks;
 }
 
+/// Returns the data directories that exist for the node: its own, or those of the groups that it should run.
+std::vector<fs::path> directories_of(const node_program_options& options) {
+  local_disk files;
+  std::vector<fs::path> all;
+  for (auto& [group, path] : find_group_directories(files, options.data_directory))
+    if (!options.group || group == options.group)
+      all.push_back(path);
+  return all.empty() && options.group.value_or(0) == 0 ? std::vector<fs::path>{options.data_directory} : all;
+}
+
+/// A node that its cluster file still names joins again. The start reports or heals a file that cannot be read.
+bool stays_removed(const registry& known, const node_program_options& options, const std::vector<fs::path>& directories) {
+  local_disk files;
+  if (directories.empty() || !std::ranges::all_of(directories, [&](auto& one) { return membership::has_left(files, one); }))
+    return false;
+  auto file = read_cluster(options.config_file, known, options.secret_file);
+  if (file && options.group)
+    file = select_group(*file, options.group);
+  return !file || !file->find(options.node) || !file->self_healing;
+}
+
+/// The groups of `run_node`. A cluster without groups counts as one.
+class hosted_groups {
+public:
+  hosted_groups(const node_program_options& options, bool has_client) : options_{options}, has_client_{has_client} {}
+
+  program_hooks add(const cluster& group) {
+    auto& self = *group.find(options_.node);
+    if (group.group && !options_.group && self.has("gateway")) // A user might expect that it routes keys.
+      throw start_error{fmt::format("{} has {} groups, and a gateway serves only one of them: select one with --group",
+                                    options_.config_file, group.group_count),
+                        true};
+    drain_time_ = group.drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0});
+    ports_ = self.ports;
+    auto hooks = hooks_for(options_);
+    hooks.has_client = has_client_;
+    hooks.process_options.service = reports_.add(group.group.value_or(0));
+    hooks.adjust = [self, is_first = running_.empty()](cluster& config) {
+      auto count = config.groups_in_process;
+      for (auto& text : fit_into_descriptors(config, std::vector(count, self), self.http ? count : 0))
+        if (is_first)
+          print_warning(text);
+    };
+    hooks.before_start = [this, index = running_.size()](process& created, const cluster&) { running_[index] = &created; };
+    running_.push_back(nullptr);
+    return hooks;
+  }
+
+  /// Call it when all groups have started.
+  void announce_start(signal_waiter& signal) {
+    // With further groups or with clients, the program has work while a group waits for its cluster.
+    auto* only = running_.size() == 1 && !has_client_ ? running_.front() : nullptr;
+    if (only && only->has_waited()) { // The service counts as started, because the boot would otherwise wait too.
+      notify_service_manager("READY=1");
+      only->await_roles();
+    }
+    signal.mark_started(running_, drain_time_);
+    std::cout << "ready node=" << options_.node;
+    for (auto& port : ports_)
+      if (auto clients = only ? only->clients_at(options_.node, port.key) : std::nullopt)
+        std::cout << ' ' << port.key << '=' << to_string(*clients);
+    std::cout << std::endl;
+    notify_service_manager("READY=1");
+  }
+
+private:
+  const node_program_options& options_;
+  bool has_client_;
+  service_reports reports_{{.leave = [] { ::kill(::getpid(), SIGTERM); },
+                            .report_status = [](const std::string& text) { notify_service_manager("STATUS=" + text); },
+                            .report_alive = feed_watchdog}};
+  std::vector<process*> running_;
+  std::vector<client_port> ports_;
+  std::chrono::milliseconds drain_time_{0};
+};
+
 } // namespace
 
-int run_node(const registry& known, int argc, char** argv) try {
+int internal::node_program::run(int argc, char** argv) const try {
   hold_standard_descriptors();
   choose_error_format(argc, argv);
   report_crashes();
+  const embedding reader{known, described, {}, nullptr};
   node_program_options options;
-  if (auto problem = parse_options(options, cluster_file_help(known), argc, argv))
+  if (auto problem = parse_options(options, cluster_file_help(reader.known()), argc, argv))
     return report_error(problem);
-  auto& name = options.node;
-  error_prefix = "node " + name + (options.group ? fmt::format(", group {}: ", *options.group) : ": ");
+  error_prefix = "node " + options.node + (options.group ? fmt::format(", group {}: ", *options.group) : ": ");
   auto& signal =
     *new signal_waiter{block_signals(on_hangup::reload), on_hangup::reload}; // Never freed, because its thread never ends.
   if (!options.allows_core_dumps)
     forbid_core_dumps();
 
-  auto file = read_cluster(options.config_file, known, options.secret_file);
-  if (file)
-    file = select_group(*file, options.group);
-  auto directory = file ? directory_of(*file, options.data_directory) : fs::path{options.data_directory};
-  // A node that its cluster file still names joins again. The start reports or heals a file that cannot be read.
-  if (local_disk files; membership::has_left(files, directory) && (!file || !file->find(name) || !file->self_healing))
-    return report_removed(name, directory);
-  signal.on_abandoned_start(crash_undo_for(directory));
-  process* running = nullptr;
-  std::chrono::milliseconds drain_time{0};
-  std::vector<client_port> ports;
-  auto hooks = hooks_for(options);
-  hooks.process_options.service.report_status = [](const std::string& text) { notify_service_manager("STATUS=" + text); };
-  hooks.process_options.service.leave = [] { ::kill(::getpid(), SIGTERM); };
-  hooks.process_options.service.report_alive = feed_watchdog;
-  hooks.adjust = [&](cluster& config) {
-    auto& self = *config.find(name);
-    drain_time = config.drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0});
-    ports = self.ports;
-    for (auto& text : fit_into_descriptors(config, {self}, self.http.has_value()))
-      print_warning(text);
-  };
-  hooks.before_start = [&](process& created, const cluster&) { running = &created; };
-  node_options of_node{{}, options.config_file, name, options.data_directory, options.secret_file, options.exports_state};
+  auto directories = directories_of(options);
+  if (stays_removed(reader.known(), options, directories))
+    return report_removed(options.node, directories.front());
+  signal.on_abandoned_start(crash_undo_for(directories));
+  node_options of_node{{.logger = make_logger(options.node, options.log_level, options.log_json), .client = client},
+                       options.config_file,
+                       options.node,
+                       options.data_directory,
+                       options.secret_file,
+                       options.exports_state};
   of_node.group = options.group;
-  basic_node node{&known, nullptr, of_node, &hooks};
-  if (running->has_waited()) { // The service counts as started, because the boot would otherwise wait too.
-    notify_service_manager("READY=1");
-    running->await_roles();
-  }
-  signal.mark_started(*running, drain_time);
-  std::cout << "ready node=" << name;
-  for (auto& port : ports)
-    if (auto clients = running->clients_at(name, port.key))
-      std::cout << ' ' << port.key << '=' << to_string(*clients);
-  std::cout << std::endl;
-  notify_service_manager("READY=1");
+  hosted_groups groups{options, serve != nullptr};
+  auto node = start(of_node, [&](const cluster& group) { return groups.add(group); });
+  groups.announce_start(signal);
+
+  std::stop_source stop;
+  auto served = std::async(serve ? std::launch::async : std::launch::deferred, [&] {
+    try {
+      serve(*node, stop.get_token());
+    } catch (...) {
+      if (stop.stop_requested()) // Its calls fail when the node stops.
+        return of_node.logger->warn("the function of run_program has thrown: {}", text_of(std::current_exception()));
+      write_frontier_notes();
+      exit_after(std::current_exception());
+    }
+  });
   signal.wait();
-  node.stop();
+  stop.request_stop();
+  if (served.wait_for(max_return_time) == std::future_status::timeout)
+    of_node.logger->warn("the function of run_program has not returned within {} s; stopping anyway", max_return_time.count());
+  node->stop();
   flush_and_exit(exit_status::clean);
 } catch (...) {
   exit_after(std::current_exception());
+}
+
+int run_node(const registry& known, int argc, char** argv) {
+  return internal::node_program::of<void>(&known, nullptr, {}, {}).run(argc, argv);
 }
 
 int run_dev(const registry& known, int argc, char** argv) try {
@@ -437,7 +518,7 @@ int run_dev(const registry& known, int argc, char** argv) try {
     http = open_dev_http(created, all, options.http_port, options.in_container);
   };
   basic_local_cluster nodes{&known, nullptr, 0, {{}, options.data_directory}, &hooks};
-  signal.mark_started(*running, {}); // All nodes stop together, so clients have nowhere else to go.
+  signal.mark_started({running}, {}); // All nodes stop together, so clients have nowhere else to go.
   print_dev_banner(known, *running, *config, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"),
                    http);
   // Without a cluster file, the user has not asked for that many clients. A gateway warns when it refuses one.

@@ -63,6 +63,10 @@ node_id basic_role::own_id() const {
   return runtime_->context().self.node;
 }
 
+key_group basic_role::group() const {
+  return runtime_->context().self.config->own_group();
+}
+
 std::string basic_role::node_name(node_id node) const {
   return name_or_id(node, &runtime_->names(), runtime_->context().self.config.get());
 }

@@ -50,6 +50,8 @@ public:
   const std::string& node_name() const;
   /// Returns the id of the role's node. A node with a replica, leader or acceptor gets a new id if it loses its data.
   node_id own_id() const;
+  /// Returns the group in which this instance of the role runs. `group().owns(key)` is false for the keys of other groups.
+  key_group group() const;
   /// Returns the name of a node that is or was connected, or else its id as text.
   std::string node_name(node_id node) const;
   /// Returns a ballot as the log and the web UI print it, such as "2c" for round 2 of node c.

@@ -55,6 +55,17 @@ status_entries node_health::describe(schema::Health::Reader judged) const {
   return all;
 }
 
+void node_health::describe_preference(schema::NodeStatus::Builder status, status_entries& to) const {
+  auto preferred = members_.follows_preference() ? members_.preferred_leader() : "";
+  auto reason = preference_.why_not();
+  status.setPreferredLeader(preferred);
+  status.setPreferenceDelay(to_string(reason));
+  to.flag("preferred", preferred == members_.self().name, "The cluster file prefers this node as the leader")
+    .gauge("preference delay", static_cast<int>(reason),
+           "Why the preferred node does not take over: 1 unready or lagging, 2 no contact with a member, 3 pause after a loss, "
+           "4 short contact; otherwise 0");
+}
+
 void node_health::on_peer(const peer& change) {
   probes_.on_peer(change);
   send_probes();
@@ -123,7 +134,7 @@ void node_health::on_probe_timer() {
 
 void node_health::lead_if_preferred(schema::Health::Reader judged) {
   using enum leader_preference::leading;
-  if (options_.file->preferred_leader().empty() || !role("leader"))
+  if (!members_.follows_preference() || !role("leader"))
     return;
   auto& self = members_.self();
   auto contacts = watch().contacts();

@@ -23,6 +23,7 @@ public:
   }
   const link_watch& watch() const { return probes_.links(); }
   status_entries describe(schema::Health::Reader judged) const;
+  void describe_preference(schema::NodeStatus::Builder status, status_entries& to) const;
   void write_peer_memory(const configuration& members, schema::NodeStatus::Builder to) const {
     probes_.write_peer_memory(members, to);
   }

@@ -278,6 +278,7 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
   for (auto& role : replies.silent_roles)
     of_node.problem("role-silent", true,
                     "role " + role + " of this node is not running or does not answer; check the node's log");
+  health_.describe_preference(*built, of_node);
   links_.table().describe(*built, of_node, clock().now());
   members_.describe(*built, of_node, knowledge());
   auto is_member = members().is_member(options_.self);

@@ -115,7 +115,7 @@ void node_members::check_files() {
                             : options_.log->info("deleted the data that was set aside, because this node is a member again");
                   }});
   // Without this, the nodes that were preferred before and after an edit would take the leadership from each other.
-  auto polls = !options_.file->preferred_leader().empty() && actor_.clock().now() - file_read_at_ >= preference_poll_interval;
+  auto polls = follows_preference() && actor_.clock().now() - file_read_at_ >= preference_poll_interval;
   if (!options_.read_file || !(polls || known_.contradiction(*next_file_)) || std::exchange(is_reading_file_, true))
     return;
   file_read_at_ = actor_.clock().now();

@@ -21,6 +21,8 @@ public:
   const message<schema::Performed>& last_report() const { return last_report_; }
   /// Returns `leader.preferred` of the cluster file as it was last read.
   const std::string& preferred_leader() const { return next_file_->preferred_leader(); }
+  /// Returns whether this node applies `preferred_leader`, and reads the file again to follow its edits.
+  bool follows_preference() const { return options_.file->group || !options_.file->preferred_leader().empty(); }
   /// Returns whether the cluster needs that node. A removed acceptor votes until the next configuration applies.
   bool is_needed(node_id other) const;
 
@@ -39,7 +41,6 @@ public:
   healing::step next_healing_step(const change_context& knowledge) { return healing_.on_tick(knowledge); }
   void leave_if_not_needed();
   /// Deletes data that was set aside, and checks whether the operator has corrected a cluster file that differs from the members.
-  /// A node that has started with a preferred leader also follows edits of that key.
   void check_files();
 
   void describe(schema::NodeStatus::Builder status, status_entries& entries, const change_context& knowledge) const;

@@ -50,7 +50,7 @@ void add_node_options(CLI::App& app, node_program_options& options) {
 caf::error parse_options(node_program_options& options, const std::string& footer, int argc, char** argv) {
   CLI::App app{"Runs one node of a Synod cluster until SIGTERM or SIGINT. SIGHUP reloads the secret, the users and the "
                "certificates.",
-               "synod-node"};
+               argc > 0 ? std::filesystem::path{argv[0]}.filename() : "synod-node"};
   add_node_options(app, options);
   for (auto* name : {"--config-file", "--node"})
     app.get_option(name)->required();

@@ -353,6 +353,10 @@ private:
         read_roles(value, node);
       } else if (name == "groups") {
         read_groups(value, node);
+      } else if (name == "leads") {
+        if (!value.is_array())
+          refuse(value.source(), "key 'leads': expected a list of the groups that this node should lead, such as [0, 1] or []");
+        node.leads = read_group_numbers(*value.as_array(), "leads");
       }
     }
     // A tool cannot know the ports of a role that it lacks.
@@ -484,11 +488,17 @@ private:
     if (!list || list->empty())
       refuse(value.source(), "key 'groups': expected a list of the groups that this node runs, such as [0, 1], or no such key "
                              "for all groups. The number of groups belongs above the first table");
-    for (auto&& element : *list) {
-      node.groups.push_back(read_number(element, "groups", 0, max_groups - 1));
-      if (std::ranges::count(node.groups, node.groups.back()) > 1)
-        refuse(element.source(), fmt::format("group {} is named twice", node.groups.back()));
+    node.groups = read_group_numbers(*list, "groups");
+  }
+
+  std::vector<unsigned> read_group_numbers(const toml::array& list, const std::string& key) const {
+    std::vector<unsigned> numbers;
+    for (auto&& element : list) {
+      numbers.push_back(read_number(element, key, 0, max_groups - 1));
+      if (std::ranges::count(numbers, numbers.back()) > 1)
+        refuse(element.source(), fmt::format("group {} is named twice", numbers.back()));
     }
+    return numbers;
   }
 
   void check_groups(const toml::table& document) const {
@@ -499,6 +509,8 @@ private:
         refuse(where, fmt::format("node '{}' has the key 'groups': expected also groups = N above the first table", node.name));
       if (auto highest = std::ranges::max_element(node.groups); highest != node.groups.end() && *highest >= count)
         refuse(where, fmt::format("node '{}' has the group {}: expected groups from 0 to {}", node.name, *highest, count - 1));
+      if (auto problem = find_wrong_leads(result_, node))
+        refuse(where, fmt::format("key 'leads' of node '{}': {}", node.name, *problem));
     }
     if (count == 1)
       return;
@@ -549,7 +561,7 @@ private:
   std::string file_;
   const registry& known_;
   std::filesystem::path secret_file_; // overrides the key `secret-file`; may be empty
-  std::vector<std::string> node_keys_{"name", "address", "listen", "http", "roles", "groups"};
+  std::vector<std::string> node_keys_{"name", "address", "listen", "http", "roles", "groups", "leads"};
   std::vector<std::pair<std::string, port_spec>> ports_; // with the names of their roles
   cluster result_;
   std::vector<toml::source_region> node_lines_;

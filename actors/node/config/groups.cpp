@@ -1,7 +1,7 @@
 #include "synod/actors/node/config/groups.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/key_groups.hpp"
+#include "synod/actors/role/machine/key_groups.hpp"
 #include "synod/actors/transport/tcp.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -28,18 +28,43 @@ void for_each_address(Node& node, auto use) {
   }
 }
 
-/// Returns an empty name if the group has no leader.
-std::string preferred_leader_of(const cluster& file, unsigned group) {
-  std::map<std::string, unsigned> counts;
-  std::string chosen;
-  for (unsigned next = 0; next <= group; ++next) {
-    chosen.clear();
-    for (auto& node : file.nodes)
-      if (node.has("leader") && runs_group(node, next) && (chosen.empty() || counts[node.name] < counts[chosen]))
-        chosen = node.name;
-    if (auto* named = file.find(file.preferred_leader()); named && runs_group(*named, next))
-      chosen = named->name;
-    ++counts[chosen];
+bool lists(const std::optional<std::vector<unsigned>>& groups, unsigned group) {
+  return groups && std::ranges::count(*groups, group) > 0;
+}
+
+/// Returns the nodes that the group may prefer, in the order of the file.
+std::vector<std::string> leader_candidates(const cluster& file, unsigned group) {
+  std::vector<std::string> names;
+  for (auto& node : file.nodes) {
+    if (lists(node.leads, group))
+      return {node.name};
+    if (!node.leads && node.has("leader") && runs_group(node, group))
+      names.push_back(node.name);
+  }
+  return std::ranges::count(names, file.preferred_leader()) > 0 ? std::vector{file.preferred_leader()} : names;
+}
+
+/// Returns the preferred node of each group, or an empty name for a group without candidates.
+///
+/// Each group in turn adds one to the least loaded node that it can reach: either a candidate, or the end of a chain in which
+/// earlier groups move to other candidates. The result is as even as possible (Harvey et al., "Semi-matchings for bipartite
+/// graphs and load balancing"). Without the chains, a node that runs only the first groups could lead none.
+std::vector<std::string> spread_leaders(const cluster& file) {
+  std::vector<std::vector<std::string>> candidates;
+  std::vector<std::string> chosen(file.group_count);
+  for (unsigned added = 0; added < file.group_count; ++added) {
+    std::vector<std::string> reached = candidates.emplace_back(leader_candidates(file, added));
+    std::map<std::string, unsigned> would_get; // by reached node: the group that can move there
+    for (auto& node : reached)
+      would_get[node] = added;
+    for (size_t i = 0; i < reached.size(); ++i)
+      for (unsigned group = 0; group < added; ++group)
+        for (auto& other : candidates[group])
+          if (chosen[group] == reached[i] && would_get.try_emplace(other, group).second)
+            reached.push_back(other);
+    auto least = std::ranges::min_element(reached, {}, [&](auto& node) { return std::ranges::count(chosen, node); });
+    for (auto node = least == reached.end() ? "" : *least; !node.empty();)
+      std::swap(node, chosen[would_get.at(node)]);
   }
   return chosen;
 }
@@ -84,7 +109,7 @@ cluster group_of(const cluster& file, unsigned group) {
   auto derived = file;
   derived.group = group;
   derived.name = group_name(file.name, group, file.group_count);
-  derived.role_options.at("leader").set("preferred", preferred_leader_of(file, group));
+  derived.role_options.at("leader").set("preferred", spread_leaders(file).at(group));
   std::erase_if(derived.nodes, [group](auto& node) { return !runs_group(node, group); });
   for (auto& node : derived.nodes)
     for_each_address(node, [group](const std::string&, endpoint& where) {
@@ -116,6 +141,23 @@ caf::expected<cluster> select_group(const cluster& file, std::optional<unsigned>
 
 std::filesystem::path directory_of(const cluster& config, const std::filesystem::path& of_node) {
   return config.group ? of_node / std::to_string(*config.group) : of_node;
+}
+
+std::optional<std::string> find_wrong_leads(const cluster& file, const node_description& node) {
+  if (!node.leads)
+    return std::nullopt;
+  if (file.group_count == 1)
+    return "expected also groups = N above the first table; a single cluster has the key 'preferred' in [leader]";
+  if (node.name == file.preferred_leader())
+    return "expected either this key, or the node's name in the key 'preferred' of [leader]";
+  for (auto group : *node.leads) {
+    if (group >= file.group_count || !runs_group(node, group) || !node.has("leader"))
+      return fmt::format("the node has no leader in group {}: expected only groups that it runs with that role", group);
+    for (auto& other : file.nodes)
+      if (other.name != node.name && lists(other.leads, group))
+        return fmt::format("node '{}' lists group {} too: expected at most one node for each group", other.name, group);
+  }
+  return std::nullopt;
 }
 
 // All groups count for each node, so that moving a group never needs other ports.

@@ -29,8 +29,8 @@ struct group_name_parts {
 std::optional<group_name_parts> parse_group_name(const std::string& name);
 
 /// Returns the group as an ordinary cluster. It has its own name, only its nodes, and each port plus `group`. Its preferred
-/// leader is that of the file, if that node runs the group. Otherwise each group in turn prefers the node that is preferred by
-/// the fewest groups so far. A file without groups is its own group 0.
+/// leader is the node that lists it in `leads`, or else that of the file, if that node runs the group. The other groups spread
+/// evenly over the nodes without `leads`. A file without groups is its own group 0.
 cluster group_of(const cluster& file, unsigned group);
 /// Returns `group_of` for each group, in their order.
 std::vector<cluster> groups_of(const cluster& file);
@@ -40,6 +40,9 @@ caf::expected<cluster> select_group(const cluster& file, std::optional<unsigned>
 
 /// Returns the directory in which a node keeps the data of `config`, given the node's option --data-dir.
 std::filesystem::path directory_of(const cluster& config, const std::filesystem::path& of_node);
+
+/// Returns why the node's key `leads` contradicts the file, or `nullopt` if it does not.
+std::optional<std::string> find_wrong_leads(const cluster& file, const node_description& node);
 
 /// Returns why two ports of the file would be equal in some groups, or would exceed 65535. Returns `nullopt` if none would.
 std::optional<std::string> find_port_conflict(const cluster& file);

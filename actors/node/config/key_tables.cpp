@@ -52,7 +52,9 @@ key_table node_keys_table(const registry& known) {
     with_example("address", "address", "10.0.0.1:7301", "where other nodes connect; required"),
     with_example("listen", "address", "0.0.0.0", "the address to bind, if it differs from address"),
     with_example("http", "address", "127.0.0.1:7401", "serves health checks, metrics and the web UI"),
-    {"groups", "list", "[0, 1, 2]", false, "the groups that the node runs; without this key, all of them"}};
+    {"groups", "list", "[0, 1, 2]", false, "the groups that the node runs; without this key, all of them"},
+    {"leads", "list", "[0]", false,
+     "the groups that prefer this node as their leader; may be empty; without this key, an even share"}};
   for (auto& [name, role] : known.roles())
     for (auto& port : role.ports) {
       auto* need = port.is_optional ? "optional" : "required with that role";

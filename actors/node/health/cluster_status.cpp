@@ -43,6 +43,10 @@ std::optional<uint32_t> failures_tolerated(reports_ref reports) {
   for (auto& report : reports)
     if (report.status && report.status->getHealth().getHasMajority())
       lowest = std::min(lowest.value_or(UINT32_MAX), report.status->getHealth().getFailuresTolerated());
+  for (auto& report : reports) // Probes bypass an interceptor, so such a node counts as a voter.
+    for (auto role : report.status ? report.status->getRoles() : capnp::List<schema::RoleStatus>::Reader{})
+      if (role.getInterceptor().getBlocks() && report.node.has("acceptor") && lowest > 0u)
+        --*lowest;
   return lowest;
 }
 
@@ -82,6 +86,24 @@ std::optional<cluster_problem> difference_in(reports_ref reports, const char* op
   return cluster_problem{
     "credentials-differ", "",
     fmt::format("the nodes differ in {}: {}; give all hosts the same files and the same cluster file", option, list)};
+}
+
+std::optional<cluster_problem> difference_in_preferences(reports_ref reports) {
+  std::set<std::string> preferred;
+  std::vector<std::string> list;
+  for (auto& report : reports)
+    if (report.status && report.status->hasPreferredLeader()) {
+      std::string name = report.status->getPreferredLeader();
+      preferred.insert(name);
+      list.push_back(fmt::format("node {} prefers {}", report.node.name, name.empty() ? "none" : name));
+    }
+  preferred.erase(""); // Such a node causes no election. It may be waiting for its restart.
+  if (preferred.size() < 2)
+    return std::nullopt;
+  return cluster_problem{"file-differs", "",
+                         fmt::format("the cluster files differ in the preferred leader ({}), which causes needless elections; "
+                                     "give all hosts the same file",
+                                     fmt::join(list, ", "))};
 }
 
 /// Adds the problems that a node knows by itself, except those that the reports of all nodes show better.
@@ -214,8 +236,9 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
   for (auto* option : {"secret-file", "users-file", "resp-tls"})
     if (auto difference = difference_in(reports, option))
       all.push_back(std::move(*difference));
-  if (auto difference = different_clusters(reports))
-    all.push_back(std::move(*difference));
+  for (auto& difference : {different_clusters(reports), difference_in_preferences(reports)})
+    if (difference)
+      all.push_back(*difference);
   if (auto kept = highest(reports, [](auto& report) { return report.acceptor().getFirstKept(); });
       knows_progress && kept > slot_out)
     all.push_back(

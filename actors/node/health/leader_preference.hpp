@@ -30,17 +30,26 @@ public:
     bool has_contacts; ///< bytes have passed to and from every member with a Paxos role
   };
 
+  /// Why the preferred node starts no election, although another node leads.
+  enum class delay { none, unfit, no_contact, pause, short_contact };
+
   explicit leader_preference(timing times) : times_{times} {}
 
   /// Returns whether the node must start an election now.
   bool on_round(const round& seen, time_point now);
+  /// Returns the reason of the latest round.
+  delay why_not() const { return why_not_; }
 
 private:
   timing times_;
+  delay why_not_ = delay::none;
   bool has_led_ = false;                    // no other node has led since this one
   std::optional<time_point> contact_at_;    // the latest round with all contacts
   std::optional<time_point> steady_since_;  // all conditions have held since then
   std::optional<time_point> pause_started_; // the latest attempt or loss
 };
+
+/// Returns the reason for an operator, or an empty text for `none`.
+const char* to_string(leader_preference::delay reason);
 
 } // namespace synod

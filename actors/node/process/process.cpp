@@ -259,6 +259,9 @@ caf::strong_actor_ptr process::actor_of(const std::string& name) const {
 }
 
 void process::reload_credentials() {
+  std::unique_lock guard{mutex_, std::chrono::seconds{1}};
+  if (!guard || nodes_.empty()) // The node is a group that starts its roles, or that has left. Polling finds changed files too.
+    return;
   nodes_.front()->log().info("reloading credentials: SIGHUP was received; a changed cluster file needs a restart");
   credentials_->request_reload();
 }

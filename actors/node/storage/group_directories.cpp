@@ -8,6 +8,8 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <unistd.h>
+
 namespace synod {
 
 std::map<unsigned, std::filesystem::path> find_group_directories(disk& files, const std::filesystem::path& parent) {
@@ -23,6 +25,25 @@ bool is_retired(disk& files, const std::filesystem::path& directory) {
   membership stored;
   return identity && !stored.read(files, directory, (*identity)->getClusterId()) && stored.has_left()
          && !stored.all().latest().find(std::string{(*identity)->getNode().cStr()});
+}
+
+void forget_other_group_count(disk& files, const cluster& file, const std::string& node, const std::filesystem::path& parent) {
+  auto forget = [&](const std::filesystem::path& directory) {
+    auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);
+    if (!identity || (*identity)->getClusterId() != 0 || (*identity)->getNode() != node.c_str())
+      return false;
+    std::string owner = (*identity)->getCluster();
+    auto parts = parse_group_name(owner).value_or(group_name_parts{owner, 0, 1});
+    directory_lock lock;
+    auto names = files.list(directory);
+    return parts.cluster_name == file.name && parts.count != file.group_count && names
+           && names->size() - std::ranges::count(*names, "lost+found") == 1 && !lock.acquire(directory)
+           && !files.remove(directory / data_directory::identity_file);
+  };
+  for (auto& [group, path] : find_group_directories(files, parent))
+    if (forget(path))
+      ::rmdir(path.c_str()); // A link or a mount point stays.
+  forget(parent);
 }
 
 caf::error check_group_directories(disk& files, const cluster& file, const std::string& node,

@@ -12,6 +12,10 @@ std::map<unsigned, std::filesystem::path> find_group_directories(disk& files, co
 /// Returns whether the node of a data directory has left its cluster, and no member of its name has replaced it. Blocks.
 bool is_retired(disk& files, const std::filesystem::path& directory);
 
+/// Removes what the node has stored while it waited for synod-ctl init with another number of groups. That is only its id, with
+/// which it has never voted. Blocks.
+void forget_other_group_count(disk& files, const cluster& file, const std::string& node, const std::filesystem::path& parent);
+
 /// Returns an error if `parent` has data that the node would ignore with this file, which may be one without groups. Call it
 /// before any group starts, because empty groups could form next to that data. Changes nothing, and blocks.
 caf::error check_group_directories(disk& files, const cluster& file, const std::string& node,

@@ -178,7 +178,8 @@ machine_context execution::batch_context(uint64_t session) {
           .sink = tasks_.has_worker() ? static_cast<notification_sink*>(this) : &state_.notifications,
           .on_warning = tasks_.has_worker() ? &warn_from_worker_ : &on_warning,
           .rules = std::max<uint16_t>(1, state_.version.rules),
-          .attempt = write_attempt_ && state_.version.rules >= first_rules_with_failures ? &*write_attempt_ : nullptr};
+          .attempt = write_attempt_ && state_.version.rules >= first_rules_with_failures ? &*write_attempt_ : nullptr,
+          .group = group};
 }
 
 /// Stores a notification of a blocking call.
@@ -740,7 +741,8 @@ void execution::query_machine(arguments command, reply result, query_mode mode) 
                      .slot = slot_out() - 1,
                      .version = state_.machine_version(),
                      .rules = std::max<uint16_t>(1, state_.version.rules),
-                     .attempt = mode.attempt};
+                     .attempt = mode.attempt,
+                     .group = group};
   if (read_present) {
     at.idle_ms = std::max<int64_t>(0, read_present() - at.now);
     at.query_seed = ++query_seed_;

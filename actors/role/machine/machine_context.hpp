@@ -1,6 +1,7 @@
 // The context that a state machine gets with each call.
 #pragma once
 
+#include "synod/actors/role/machine/key_groups.hpp"
 #include "synod/messages/position.hpp"
 
 #include <cstdint>
@@ -37,6 +38,7 @@ struct machine_context {
   machine_attempt* attempt = nullptr; ///< only for a state on disk; null if the call cannot be stopped
   /// `apply` sets this if its database has undone the write because of an error. Replicas compare how often that happens.
   bool has_failed_write = false;
+  key_group group{}; ///< of this cluster; changes only with a restore from a backup
 
   /// Sends a notification to the subscribers of every replica, and returns its position. The content must be deterministic.
   /// Throws `std::length_error` above `max_notification_bytes`.

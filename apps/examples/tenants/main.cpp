@@ -1,8 +1,7 @@
 // tenants: a service whose tenants are divided among groups.
 #include "tenants.hpp"
 
-#include <csignal>
-#include <future>
+#include <condition_variable>
 #include <iostream>
 #include <sstream>
 
@@ -17,6 +16,13 @@ commands, one in each line of standard input:
   create, add TENANT TEXT, latest TENANT, group TENANT, count, delete-foreign
 )";
 
+int64_t count_notes(const clients& service) {
+  int64_t sum = 0; // Each group answers at another moment.
+  for (auto& group : service.all())
+    sum += group.call(tenants::count_notes{}).get();
+  return sum;
+}
+
 void perform(const clients& service, const std::string& command, const std::string& tenant, const std::string& text) {
   if (command == "create") {
     for (auto& group : service.all())
@@ -29,14 +35,11 @@ void perform(const clients& service, const std::string& command, const std::stri
   } else if (command == "group" && !tenant.empty()) {
     std::cout << synod::group_of_key(tenant, service.size()) << std::endl;
   } else if (command == "count") {
-    int64_t sum = 0; // Each group answers at another moment.
-    for (auto& group : service.all())
-      sum += group.call(tenants::count_notes{}).get();
-    std::cout << sum << std::endl;
+    std::cout << count_notes(service) << std::endl;
   } else if (command == "delete-foreign") {
-    for (unsigned group = 0; group < service.size(); ++group)
+    for (auto& group : service.all())
       for (std::optional<int64_t> id = 0; id;)
-        id = service[group].call(tenants::delete_foreign{group, service.size(), *id}).get();
+        id = group.call(tenants::delete_foreign{*id}).get();
   } else if (!command.empty()) {
     throw synod::not_performed{"unknown or incomplete command; see tenants --help"};
   }
@@ -59,24 +62,18 @@ int read_commands(const clients& service) {
   return status;
 }
 
-/// Runs until SIGTERM or SIGINT, or until the node is removed from all its groups.
-int run_node(const synod::node_options& options) {
-  sigset_t stops; // The node's threads inherit the mask, so only `sigwait` gets these signals.
-  sigemptyset(&stops);
-  sigaddset(&stops, SIGTERM);
-  sigaddset(&stops, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &stops, nullptr);
-
-  synod::node_groups node{tenants::machine(), options};
-  std::cout << "ready node=" << options.name << std::endl;
-  auto removal = std::async(std::launch::async, [&] {
-    node.wait();
-    kill(getpid(), SIGTERM);
-  });
-  int received = 0;
-  sigwait(&stops, &received);
-  node.stop();
-  return 0;
+/// Prints the number of notes each minute. A real server would instead pass its users' requests to `node.clients()`.
+void report_size(synod::node_groups<tenants::notebook>& node, const std::stop_token& stop) {
+  std::mutex mutex;
+  std::unique_lock lock{mutex};
+  std::condition_variable_any timer;
+  while (!timer.wait_for(lock, stop, std::chrono::minutes{1}, [&] { return stop.stop_requested(); }))
+    try {
+      auto notes = count_notes(node.clients());
+      std::cout << "notes=" << notes << std::endl;
+    } catch (const synod::error& why) {
+      std::cerr << "cannot count the notes: " << why.what() << std::endl;
+    }
 }
 
 } // namespace
@@ -84,7 +81,7 @@ int run_node(const synod::node_options& options) {
 int main(int argc, char** argv) try {
   const std::string_view mode = argc > 1 ? argv[1] : "";
   if (mode == "node")
-    return run_node(synod::node_options::parse(argc - 1, argv + 1));
+    return synod::run_program(tenants::machine(), argc - 1, argv + 1, report_size);
   if (mode == "client" && argc == 3)
     return read_commands(synod::connect_groups(argv[2], tenants::machine()));
   if (mode == "dev" && argc <= 3) {

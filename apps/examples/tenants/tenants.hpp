@@ -15,7 +15,6 @@ struct latest_notes {
 struct count_notes {};
 /// Deletes the notes of other groups' tenants among the next rows, after a split.
 struct delete_foreign {
-  unsigned group, group_count;
   int64_t after_id;
 };
 
@@ -32,11 +31,11 @@ struct notebook : synod::sqlite::database {
   void apply(const add_note& x) { execute("INSERT INTO notes(tenant, text) VALUES(?, ?)", x.tenant, x.text); }
 
   /// Returns the last id that it has examined, or `nullopt` at the end. Other writes wait meanwhile, so each call does little.
-  std::optional<int64_t> apply(const delete_foreign& x) {
+  std::optional<int64_t> apply(const delete_foreign& x, synod::step& at) {
     auto last =
       *row<std::optional<int64_t>>("SELECT max(id) FROM (SELECT id FROM notes WHERE id > ? ORDER BY id LIMIT 5000)", x.after_id);
-    execute("DELETE FROM notes WHERE id > ? AND id <= ? AND group_of_key(tenant, ?) != ?", x.after_id, last, x.group_count,
-            x.group);
+    execute("DELETE FROM notes WHERE id > ? AND id <= ? AND group_of_key(tenant, ?) != ?", x.after_id, last, at.group.count,
+            at.group.number);
     return last;
   }
 

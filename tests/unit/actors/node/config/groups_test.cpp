@@ -3,9 +3,10 @@
 #include "string_machine.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/key_groups.hpp"
+#include "synod/actors/role/machine/key_groups.hpp"
 
 #include <doctest/doctest.h>
+#include <spdlog/fmt/fmt.h>
 
 namespace synod::groups_test {
 
@@ -111,6 +112,44 @@ TEST_CASE("the range in a group's name has exactly the hash slots of its keys") 
 TEST_CASE("any other name of a cluster has all hash slots") {
   for (auto* name : {"", "bank", "bank.", "bank.2", "bank.6-of-6", "bank.0-of-0", "bank.01-of-6", "bank.1-of-6x", "bank.1-of-65"})
     CHECK(hash_slot_range::of_cluster(name) == hash_slot_range{0, hash_slot_count});
+}
+
+namespace {
+
+/// Returns six groups on the nodes a, b, c and so on, each with these further keys.
+std::string with_nodes(const std::vector<std::string>& keys) {
+  std::string text = "cluster = \"bank\"\ngroups = 6\n";
+  for (char name = 'a'; auto& own : keys) {
+    text += fmt::format("[[node]]\nname = \"{}\"\naddress = \"127.0.0.{}:7300\"\n", name, int{name});
+    text += "roles = [\"replica\", \"leader\", \"acceptor\"]\n" + own + "\n";
+    ++name;
+  }
+  return text;
+}
+
+} // namespace
+
+TEST_CASE("the leaders spread evenly, whichever two groups a fourth node takes") {
+  CHECK(preferred_leaders(with_nodes({"", "", ""})) == "abcabc");
+  for (unsigned first = 0; first < 6; ++first)
+    for (auto second = first + 1; second < 6; ++second) {
+      auto names = preferred_leaders(with_nodes({"", "", "", fmt::format("groups = [{}, {}]", first, second)}));
+      for (auto name : {'a', 'b', 'c', 'd'})
+        CHECK_MESSAGE((std::ranges::count(names, name) == 1 || std::ranges::count(names, name) == 2), names);
+      CHECK((names[first] == 'd' || names[second] == 'd'));
+    }
+}
+
+TEST_CASE("a node with the key leads is preferred by exactly those groups") {
+  CHECK(preferred_leaders(with_nodes({"leads = []", "", ""})) == "bcbcbc");
+  CHECK(preferred_leaders(with_nodes({"leads = [1, 2, 3, 5]", "", ""})) == "baaaca");
+  CHECK(preferred_leaders(with_nodes({"leads = []", "leads = [4]"})) == "b");
+  auto error_of = [](const std::string& text) { return text_of(parse(text).error()); };
+  CHECK(error_of(with_nodes({"leads = [1]", "leads = [1]"})).find("lists group 1 too") != std::string::npos);
+  CHECK(error_of(with_nodes({"", "leads = [1]\ngroups = [2]"})).find("has no leader in group 1") != std::string::npos);
+  CHECK(error_of(with_nodes({"leads = [6]"})).find("has no leader in group 6") != std::string::npos);
+  CHECK(error_of(with_nodes({"leads = 1"})).find("expected a list") != std::string::npos);
+  CHECK(error_of(with_nodes({"leads = []\n[leader]\npreferred = \"a\""})).find("expected either") != std::string::npos);
 }
 
 } // namespace synod::groups_test

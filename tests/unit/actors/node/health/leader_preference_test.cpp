@@ -55,4 +55,15 @@ TEST_CASE_FIXTURE(fixture, "the preferred node pauses for ten minutes after it h
   CHECK(run(suitable, 1h) == 10min);
 }
 
+TEST_CASE_FIXTURE(fixture, "the preferred node names the reason for which it waits") {
+  using enum leader_preference::delay;
+  auto reason_after = [&](leader_preference::round seen) { return run(seen, 2s), subject.why_not(); };
+  CHECK(reason_after({leading::other_node, true, false, true}) == unfit);
+  CHECK(reason_after({leading::other_node, true, true, false}) == no_contact);
+  CHECK(reason_after(suitable) == short_contact);
+  CHECK(reason_after({leading::this_node, true, true, true}) == none);
+  CHECK(reason_after(suitable) == pause);
+  CHECK(reason_after({leading::other_node, false, true, true}) == none);
+}
+
 } // namespace synod::leader_preference_test

@@ -15,4 +15,13 @@ unsigned hash_slot(std::string_view key);
 /// releases, so a state machine may call this function.
 unsigned group_of_key(std::string_view key, unsigned count);
 
+/// One group of a cluster file. A cluster without groups is group 0 of 1.
+struct key_group {
+  unsigned number = 0;
+  unsigned count = 1;
+
+  /// Returns whether the key belongs to this group. After a split, the state also has keys that do not.
+  bool owns(std::string_view key) const { return group_of_key(key, count) == number; }
+};
+
 } // namespace synod

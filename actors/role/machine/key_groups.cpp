@@ -1,4 +1,4 @@
-#include "synod/actors/role/key_groups.hpp"
+#include "synod/actors/role/machine/key_groups.hpp"
 
 #include <boost/crc.hpp>
 
