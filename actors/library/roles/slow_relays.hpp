@@ -7,14 +7,18 @@
 #include <caf/actor_clock.hpp>
 
 #include <map>
+#include <tuple>
 
 namespace synod {
 
 /// A relay with a slow uplink builds a queue, in which the values for all later nodes wait. The next node sees that queue as a
 /// growing delay, and reports the relay to all interceptors. The relay itself would send such a report through its full uplink.
 ///
-/// Clocks differ between hosts, so the delay counts from the shortest one so far, as in LEDBAT (RFC 6817). A wrong report costs
-/// little, because an avoided relay still gets each value once, from the end of the ring.
+/// A long queue alone proves little, because equal uplinks under a full load have queues too. A relay is slow if its queue grows
+/// steeply: it needs more than four times as long to pass values on as to get them. A slower growth counts from `max_delay` on.
+/// Clocks differ between hosts, so that delay counts from the shortest one so far, as in LEDBAT (RFC 6817).
+///
+/// One avoided relay costs no bandwidth, because the end of the ring serves it. With several, that end sends several copies.
 ///
 /// Bound: two entries for each node.
 class slow_relays {
@@ -22,19 +26,24 @@ public:
   using time_point = caf::actor_clock::time_point;
   using milliseconds = std::chrono::milliseconds;
 
-  static constexpr milliseconds max_delay{300}; ///< in addition to `timing::allowance` for the largest recent value
+  /// Both limits are in addition to `timing::allowance` for the largest recent value.
+  static constexpr milliseconds max_steep_growth{500}, max_delay{3000};
   static constexpr std::chrono::minutes avoided_for{5};
 
   /// Notes an envelope that the relay has sent at `sent`, by its own clock. Returns true if the relay must be reported, at most
   /// once a second. `now` must exclude the pauses of this process, which would look like a queue.
   bool on_envelope(node_id relay, milliseconds sent, size_t bytes, time_point now) {
-    constexpr int drift_divisor = 1000;
+    constexpr int drift_divisor = 1000, steep_slope = 3;
     auto delay = now.time_since_epoch() - sent;
-    auto& hop = hops_.try_emplace(relay, hop_state{delay, now}).first->second;
+    auto& hop = hops_.try_emplace(relay, hop_state{delay, now, sent, delay}).first->second;
     auto passed = now - std::exchange(hop.latest, now);
     hop.min_delay = std::min(delay, hop.min_delay + passed / drift_divisor);
     hop.allowance = std::max<time_point::duration>(timing::allowance(bytes), hop.allowance - passed / 2);
-    if (delay - hop.min_delay <= max_delay + hop.allowance || now < hop.next_report)
+    if (delay - hop.growth_from <= steep_slope * (sent - hop.growth_since))
+      std::tie(hop.growth_since, hop.growth_from) = std::tie(sent, delay);
+    auto is_slow =
+      delay - hop.growth_from > max_steep_growth + hop.allowance || delay - hop.min_delay > max_delay + hop.allowance;
+    if (!is_slow || now < hop.next_report)
       return false;
     hop.next_report = now + std::chrono::seconds{1};
     return true;
@@ -52,6 +61,8 @@ private:
   struct hop_state {
     time_point::duration min_delay;
     time_point latest;
+    milliseconds growth_since;        // by the relay's clock; the delay has grown steeply since then
+    time_point::duration growth_from; // the delay at that time
     time_point::duration allowance{};
     time_point next_report{};
   };

@@ -50,7 +50,7 @@ void slow_uplink(scripted_cluster& cluster, node place_in_ring) {
   write_for(1s, 100ms);
   cluster.context.net->uplink_of(slow).bytes_per_second = 5 * megabit;
   write_burst();
-  write_for(4s, 3500ms);
+  write_for(4s, 5s); // The values in the queue of that relay need about 4 s.
   envelope_count sent{cluster};
   write_burst();
   cluster.wait(300ms); // The burst passes the rest of the ring.

@@ -12,6 +12,13 @@ struct fixture {
   bool arrives(std::chrono::milliseconds delay, size_t bytes = 0) {
     return subject.on_envelope(1, now.time_since_epoch() / 1ms * 1ms + clock_offset - delay, bytes, now);
   }
+  /// The relay gets a value in each `input`, and needs `output` for each.
+  int values_until_report(std::chrono::milliseconds input, std::chrono::milliseconds output) {
+    int count = 1;
+    for (; !arrives(2s + (count - 1) * (output - input)); now += output)
+      ++count;
+    return count;
+  }
 
   slow_relays subject;
   slow_relays::time_point now{1h};
@@ -20,21 +27,24 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_FIXTURE(fixture, "a relay is slow if its delay has grown by more than 300 ms, and is reported once a second") {
-  CHECK_FALSE(arrives(2s));
-  CHECK_FALSE(arrives(2300ms));
-  CHECK(arrives(2301ms));
+TEST_CASE_FIXTURE(fixture, "a relay with a twentieth of the rate is reported after five values, and then once a second") {
+  CHECK(values_until_report(8ms, 160ms) == 5);
   CHECK_FALSE(arrives(5s));
   now += 1s;
-  CHECK(arrives(5s));
+  CHECK(arrives(6s));
+}
+
+TEST_CASE_FIXTURE(fixture, "a relay with half of the rate is reported only when its queue is 3 s long") {
+  CHECK(values_until_report(8ms, 16ms) == 377);
 }
 
 TEST_CASE_FIXTURE(fixture, "a large value excuses its own delay, and that of the values after it") {
   arrives(0ms);
-  CHECK_FALSE(arrives(2s, 2'000'000));
-  CHECK_FALSE(arrives(2s));
   now += 4s;
-  CHECK(arrives(2s));
+  CHECK_FALSE(arrives(4s, 4'000'000));
+  CHECK_FALSE(arrives(4s));
+  now += 8s;
+  CHECK(arrives(4s));
 }
 
 TEST_CASE_FIXTURE(fixture, "a drifting or restarted clock accuses no relay") {
