@@ -53,5 +53,23 @@ inspect(Inspector& visit, Variant& value) {
   }
 }
 
+// The inspector that prints messages has its own namespace.
+namespace detail {
+
+template <class T>
+void inspect(stringification_inspector& print, std::optional<T>& value) {
+  if (value)
+    print(*value);
+  else
+    print(none);
+}
+
+template <class... Ts>
+void inspect(stringification_inspector& print, std::variant<Ts...>& value) {
+  std::visit(print, value);
+}
+
+} // namespace detail
+
 } // namespace caf
 /// \endcond

@@ -31,7 +31,7 @@ message_facts all_facts_of(const caf::message& content) {
 
 /// Returns the elements of a message for a user's actor, as their `inspect` shows them. Returns nothing for Synod's own messages.
 std::string fields_of(const caf::scheduled_actor& receiver, const caf::message& content) {
-  if (is_hosted(receiver) ? content.size() < 2 : !dynamic_cast<const basic_role*>(&receiver))
+  if (!dynamic_cast<const basic_role*>(&receiver) && (!is_hosted(receiver) || content.size() < 2))
     return "";
   auto is_own = content.match_elements<peer>() || content.match_elements<io_completed>()
                 || content.match_elements<caf::timeout_msg>() || content.match_elements<caf::atom_value>()
