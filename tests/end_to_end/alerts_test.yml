@@ -11,20 +11,14 @@ tests:
     promql_expr_test:
       - {expr: &firing 'count by (alertname) (ALERTS{alertstate="firing",alertname!="SynodClusterDown"})', eval_time: 10m, exp_samples: []}
       - {expr: *firing, eval_time: 11m, exp_samples: [{labels: '{alertname="SynodNodeDown"}', value: 1}]}
-  - name: SynodClusterDown
+  - name: SynodClusterDown # Another group keeps running.
     interval: 1m
     input_series:
+      - {series: 'up{job="synod-1",node="a"}', values: 1+0x210}
       - {series: 'up{job="synod",node="a"}', values: 1+0x9 0+0x200}
     promql_expr_test:
       - {expr: 'count by (alertname) (ALERTS{severity="critical"})', eval_time: 9m, exp_samples: []}
       - {expr: 'count by (alertname) (ALERTS{severity="critical"})', eval_time: 11m, exp_samples: [{labels: '{alertname="SynodClusterDown"}', value: 1}]}
-  - name: SynodClusterDown for one of two groups
-    interval: 1m
-    input_series:
-      - {series: 'up{job="synod-0",node="a"}', values: 1+0x200}
-      - {series: 'up{job="synod-1",node="a"}', values: 1+0x9 0+0x200}
-    promql_expr_test:
-      - {expr: 'count by (job) (ALERTS{severity="critical"})', eval_time: 11m, exp_samples: [{labels: '{job="synod-1"}', value: 1}]}
   - name: SynodCrashLoop # Three restarts raise no alert. Later, every second scrape fails.
     interval: 1m
     input_series:

@@ -141,17 +141,19 @@ private:
   /// The operator edits the file only after remove-node. A restart in between must not undo that move.
   std::vector<unsigned> without_left_groups(std::vector<unsigned> listed) const {
     local_disk files;
-    std::vector<unsigned> remaining;
+    auto directory = [this](unsigned group) { return directory_of(group_of(file_, group), options_.data_directory); };
+    auto remaining = listed;
+    std::erase_if(remaining, [&](unsigned group) { return is_retired(files, directory(group)); });
+    if (remaining.empty()) // The node joins again, like one without groups.
+      return listed;
     for (auto group : listed)
-      if (auto directory = directory_of(group_of(file_, group), options_.data_directory); !is_retired(files, directory))
-        remaining.push_back(group);
-      else
+      if (std::ranges::count(remaining, group) == 0)
         logger_or_none(options_.logger)
           ->warn(
             "this node was removed from group {0}, and does not run it; delete the group from its key 'groups', or delete {1} "
             "to join again; group={0}",
-            group, directory.string());
-    return remaining.empty() ? listed : remaining;
+            group, directory(group).string());
+    return remaining;
   }
 
   /// Prefers the present file, because the members at the start may all have gone.
