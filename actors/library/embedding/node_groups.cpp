@@ -76,6 +76,8 @@ public:
       if (!nodes.contains(group))
         connect(group);
     running_ = {local.begin(), local.end()};
+    if (!has_clients_ && local.size() == 1) // `run_node` never calls `wait`, and stops when its only group leaves.
+      return;
     for (auto group : local)
       watchers_.push_back(std::async(std::launch::async, [this, group] { watch(group); }));
   }

@@ -442,12 +442,11 @@ int internal::node_program::run(int argc, char** argv) const try {
   if (stays_removed(reader.known(), options, directories))
     return report_removed(options.node, directories.front());
   signal.on_abandoned_start(crash_undo_for(directories));
-  node_options of_node{{.logger = make_logger(options.node, options.log_level, options.log_json), .client = client},
-                       options.config_file,
-                       options.node,
-                       options.data_directory,
-                       options.secret_file,
-                       options.exports_state};
+  node_options of_node{{.client = client},     options.config_file, options.node,
+                       options.data_directory, options.secret_file, options.exports_state};
+  // A logger needs a descriptor. A plain node has only its own, and first checks the limit on those.
+  if (serve || directories != std::vector<fs::path>{options.data_directory})
+    of_node.logger = make_logger(options.node, options.log_level, options.log_json);
   of_node.group = options.group;
   hosted_groups groups{options, serve != nullptr};
   auto node = start(of_node, [&](const cluster& group) { return groups.add(group); });
