@@ -117,12 +117,35 @@ void guard_trigram(const connection& in) {
   api->xCreateTokenizer(api, "trigram", context, &guarded, nullptr);
 }
 
+/// Lets a text define tables of the refused modules, so that the later checks can name all its problems. The code of those
+/// modules never runs.
+void add_empty_modules(const connection& in) {
+  static const auto empty = [] {
+    sqlite3_module made{};
+    made.xConnect = [](sqlite3* handle, void*, int, const char* const*, sqlite3_vtab** table, char**) {
+      auto code = sqlite3_declare_vtab(handle, "CREATE TABLE x(a)");
+      *table = code == SQLITE_OK ? new sqlite3_vtab{} : nullptr;
+      return code;
+    };
+    // With the same function for both, each module would be a table too.
+    made.xCreate = [](sqlite3* handle, void* own, int count, const char* const* words, sqlite3_vtab** table, char** error) {
+      return static_cast<const sqlite3_module*>(own)->xConnect(handle, own, count, words, table, error);
+    };
+    made.xBestIndex = [](sqlite3_vtab*, sqlite3_index_info*) { return SQLITE_ERROR; };
+    made.xDisconnect = made.xDestroy = [](sqlite3_vtab* table) { return delete table, SQLITE_OK; };
+    return made;
+  }();
+  for (auto* name : {"rtree", "rtree_i32", "geopoly"})
+    sqlite3_create_module(in.get(), name, &empty, const_cast<sqlite3_module*>(&empty));
+}
+
 /// Runs a `.dump` without the defensive mode, because it writes virtual tables into the schema directly. The result is therefore
 /// trusted no more than a database file from outside.
 void run_sql_file(const fs::path& source, const fs::path& target, const database_options& options, const progress& on_progress) {
   const connection to{target, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE};
   add_functions(to, options);
   guard_trigram(to);
+  add_empty_modules(to);
   to.configure(SQLITE_DBCONFIG_DEFENSIVE, false);
   sqlite3_limit(to.get(), SQLITE_LIMIT_ATTACHED, 0);
   to.execute("PRAGMA synchronous = OFF");

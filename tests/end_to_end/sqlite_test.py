@@ -245,6 +245,7 @@ def test_the_only_replica_waits_while_its_disk_is_full_and_continues_when_it_has
         wait_until(lambda: "replica-stuck" in cluster.problems(), "the replica waits")
         disk.free()
         wait_until(lambda: "replica-stuck" not in cluster.problems(), "it tries again before its pause of a minute ends", 40)
+        cluster.wait_for_service("a", 60)
         assert cluster.number("a", "SELECT count(*) FROM filler") == 101_000
     finally:
         cluster.kill(*cluster.processes)
@@ -388,6 +389,7 @@ def test_a_file_moves_in_is_migrated_and_moves_out(serving, tmp_path, source):
     "sql, errors",
     [
         ("CREATE VIRTUAL TABLE r USING rtree(id, a, b); CREATE TABLE u(rowid, oid, _rowid_);", ["the table r:", "the table u:"]),
+        ("CREATE VIRTUAL TABLE v USING fts5(a, tokenize='trigram case_sensitive');", ["error in tokenizer constructor"]),
         ("CREATE TABLE u(a, b AS (c), c AS (b));", ["generated column loop"]),  # SQLite 3.46 refuses it before Synod does.
         (
             "CREATE TABLE c(p REFERENCES p); INSERT INTO c(rowid, p) VALUES(9223372036854775807, 1);",
