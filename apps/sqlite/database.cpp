@@ -326,7 +326,11 @@ private:
   std::shared_ptr<const void> exports_ = std::make_shared<int>();
 };
 
-database::database(database_options options) : options_{std::move(options)} {}
+database::database(database_options options) : options_{std::move(options)} {
+  // SQLite's statistics make each allocation of all threads take one lock. The call has no effect once SQLite is in use.
+  [[maybe_unused]] static const auto code = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+}
+
 database::~database() = default;
 
 database::open_database& database::checked_open() const {
