@@ -258,6 +258,7 @@ private:
 
 } // namespace synod
 
+/// \cond
 /// Lets `log()` print a ballot with the id of its node. `basic_role::ballot_name` has the node's name instead.
 template <>
 struct fmt::formatter<synod::ballot> : fmt::formatter<std::string> {
@@ -265,3 +266,4 @@ struct fmt::formatter<synod::ballot> : fmt::formatter<std::string> {
     return formatter<std::string>::format(to_string(value), context);
   }
 };
+/// \endcond

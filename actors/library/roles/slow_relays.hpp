@@ -18,7 +18,7 @@ namespace synod {
 /// steeply: it needs more than four times as long to pass values on as to get them. A slower growth counts from `max_delay` on.
 /// Clocks differ between hosts, so that delay counts from the shortest one so far, as in LEDBAT (RFC 6817).
 ///
-/// One avoided relay costs no bandwidth, because the end of the ring serves it. With several, that end sends several copies.
+/// A single avoided relay costs no bandwidth, because the end of the ring serves it. With several, that end sends several copies.
 ///
 /// Bound: two entries for each node.
 class slow_relays {

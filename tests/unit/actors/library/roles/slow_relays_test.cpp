@@ -38,7 +38,7 @@ TEST_CASE_FIXTURE(fixture, "a relay with half of the rate is reported only when 
   CHECK(values_until_report(8ms, 16ms) == 377);
 }
 
-TEST_CASE_FIXTURE(fixture, "a large value excuses its own delay, and that of the values after it") {
+TEST_CASE_FIXTURE(fixture, "a large value allows a longer delay, also for the values after it") {
   arrives(0ms);
   now += 4s;
   CHECK_FALSE(arrives(4s, 4'000'000));
