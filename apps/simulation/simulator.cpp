@@ -159,14 +159,14 @@ int run_scenarios(const program_options& given, const registry& known) {
 int simulate(const registry& known, program_options given, int argc, char** argv) {
   if (auto problem = parse_options(given, argc, argv))
     return report_error(problem);
+  if (given.first_run.user_workload) // Exits after a wrong option, which each run would report again.
+    draw(given.first_run, known);
   if (auto& first = given.first_run;
       first.user_workload && !first.user_workload->earlier && first.faults.test(static_cast<size_t>(fault::releases))) {
     if (!first.draws_faults)
       return bad_arguments("the fault 'releases' needs an earlier release; set workload::earlier");
     std::cerr << "note: upgrades are not simulated, because workload::earlier names no release" << std::endl;
   }
-  if (given.first_run.user_workload) // Exits after a wrong option, which each run would report again.
-    draw(given.first_run, known);
   if (given.views)
     return serve_view(given.first_run, known, given.known_stories, given.http_port);
   if (!given.trace_file.empty())
