@@ -262,6 +262,7 @@ void store_limit_is_replicated(scripted_cluster& cluster) {
   }
   for (auto at : {a, b, c, d})
     restart_with_limit(cluster, at, (at + 3) << 20);
+  cluster.wait(3s); // The nodes choose a new master for Sentinel, which disconnects the clients of the previous one.
   for (auto at : {a, b, c, d}) {
     cluster.expect(at, "SET key value", "OK");
     cluster.check(info_has(cluster, at, "maxmemory:2097152"), "every node has the new limit");
