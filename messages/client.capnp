@@ -51,6 +51,7 @@ struct Alive {
   session @2 :UInt64;        # 0 until the session is open; the replica reports it if this session has ended
   wantsOwners @3 :Bool;      # the gateway's replica sends SessionOwners now, and after each change until the next Alive
   evicted @4 :UInt32;        # the proposing replica closes the sessions of this node's gateway at once; or 0
+  closedStreams @5 :List(UInt32); # of Query.streams: the gateway's replica stops their parallel queries, and replies with errors
 }
 
 struct SessionOwners {

@@ -189,6 +189,15 @@ uint32_t client_session::query::first_awaited() const {
   return found == submissions.end() ? 0 : found->index;
 }
 
+std::vector<uint64_t> client_session::readers() const {
+  std::vector<uint64_t> connections;
+  for (auto& [number, query] : queries_)
+    for (auto& submitted : query.submissions)
+      if (submitted.answered < submitted.operations)
+        connections.push_back(submitted.origin.connection);
+  return connections;
+}
+
 client_session::read_position client_session::first_awaited() const {
   if (queries_.empty())
     return {next_query_, 0};

@@ -173,6 +173,8 @@ public:
   /// Returns the number of unanswered submissions, excluding reads.
   size_t waiting() const { return submissions_.size(); }
   bool has_pending_reads() const { return !read_submissions_.empty() || !queries_.empty(); }
+  /// Returns the `ticket::connection` of each sent, unanswered read, oldest first.
+  std::vector<uint64_t> readers() const;
   bool idle() const { return submissions_.empty() && !has_pending_reads(); }
   /// Returns the number of sent, unanswered operations, excluding reads.
   size_t in_flight() const { return next_cid_ - first_waiting_cid_; }

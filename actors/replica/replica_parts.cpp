@@ -55,6 +55,8 @@ void replica::on_alive(const message<schema::Alive>& alive) {
   if (auto* to = leader_.names_proposer() ? leader_.route(leaders_) : nullptr)
     send(to->handle, alive); // Two replicas without a link between them would otherwise close each other's sessions.
   request_service_.on_alive(*alive, current_sender());
+  for (auto stream : alive->getClosedStreams())
+    reads_.parallel().close(current_sender(), stream, clock().now());
   send_replies();
 }
 

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import sqlite3
 import time
 
@@ -229,6 +230,20 @@ def test_a_parallel_query_sees_the_writes_before_it_and_keeps_the_order_of_its_c
         replies = client.pipeline([("SQL", "UPDATE users SET total = total + 1 WHERE id = 1"), slow, fast, slow])
         assert replies == [1] + [b"%d" % count] * 3
     assert shop.replica("b")["parallel queries"] == 10
+
+
+def test_the_endless_queries_of_clients_that_have_closed_their_connections_stop(shop):
+    gone, half_closed = shop.client("b"), shop.client("b", timeout=60)
+    for client in gone, half_closed:
+        client.send(("TEXT", ENDLESS_QUERY), ("TEXT", ENDLESS_QUERY))
+    wait_until(lambda: shop.replica("b")["slow queries"] == 2, "the queries run")
+    gone.close()
+    half_closed.sock.shutdown(socket.SHUT_WR)
+    assert shop.number("b", numbers(300_000) + "SELECT count(*) FROM n") == 300_000
+    for _ in range(2):
+        assert "the client has closed" in str(half_closed.read())
+    wait_until(lambda: shop.replica("b")["slow queries"] == 0, "all queries have stopped")
+    assert shop.replica("b")["parallel queries"] == 5
 
 
 @pytest.mark.alone

@@ -55,8 +55,7 @@ void parallel_queries::add(pending_read read, time_point now) {
     added.slot_out.reset();
   parts_.rounds.park(std::move(read));
   // The job of a dropped read may still exist. Its end lets the stream continue.
-  auto earlier =
-    std::ranges::find_if(jobs_, [&](auto& other) { return other.from == added.from && other.stream == added.stream; });
+  auto earlier = find(added.from, added.stream);
   if (earlier == jobs_.end())
     jobs_.push_back(std::move(added));
   else if (!earlier->runner)
@@ -65,6 +64,10 @@ void parallel_queries::add(pending_read read, time_point now) {
 
 bool parallel_queries::has(const client& from) const {
   return std::ranges::find(jobs_, from, &job::from) != jobs_.end();
+}
+
+parallel_queries::job_list::iterator parallel_queries::find(const client& from, uint32_t stream) {
+  return std::ranges::find_if(jobs_, [&](auto& one) { return one.from == from && one.stream == stream; });
 }
 
 /// Returns `end()` if no job can start. Drops the jobs whose clients no longer wait.
@@ -86,6 +89,13 @@ void parallel_queries::stop_unwanted() {
       one.opened->is_unwanted = true;
 }
 
+void parallel_queries::close(const client& from, uint32_t stream, time_point now) {
+  if (auto found = find(from, stream); found != jobs_.end() && now - found->since >= closed_stream_time) {
+    found->is_closed = true;
+    found->opened->is_unwanted = true;
+  }
+}
+
 slot_number parallel_queries::needed_slot_out() {
   auto& next = *next_to_open();
   if (!awaiting(next)) // The parked read was dropped, and the next one of its stream may need a later state.
@@ -104,6 +114,7 @@ void parallel_queries::open_next(time_point now) {
   next.runner = &*std::ranges::find(threads_, false, &thread::is_in_use);
   next.runner->is_in_use = true;
   next.opened = std::make_shared<call>(*parts_.rounds.parked(next.from, next.stream), parts_.performed);
+  next.opened->is_unwanted = next.is_closed;
   auto waited = std::chrono::floor<std::chrono::milliseconds>(now - next.since);
   parts_.performed.start_queries([&performed = parts_.performed, own = next.opened, waited] {
     auto open = [&](arguments command, reply into, const machine_context& at) {
@@ -147,18 +158,26 @@ void parallel_queries::finish_if_done(thread& runner) {
   if (runner.tasks.paused() != machine_tasks::kind::none)
     return;
   auto done = std::ranges::find(jobs_, &runner, &job::runner);
-  auto& answered = *done->opened;
-  if (auto* read = awaiting(*done); read && !answered.is_unwanted && !parts_.comparison.is_quarantined()) {
-    query_sink sink{parts_.outbox, *read};
-    reply_packer<query_format> one{{read->content->getNumber()}, read->first++, 1, sink};
-    answered.budget.exceeded() ? one.next().error(query_format::too_large) : one.next().copy(answered.result->asReader());
-    one.finish();
-    ++answered_;
-  }
+  auto is_wanted = !done->opened->is_unwanted || done->is_closed; // The gateway holds a read until it has a reply.
+  if (auto* read = awaiting(*done); read && is_wanted && !parts_.comparison.is_quarantined())
+    answer(*read, *done->opened);
   parts_.rounds.unpark(done->from, done->stream);
   runner.is_in_use = false;
   jobs_.erase(done);
   on_finished();
+}
+
+void parallel_queries::answer(pending_read& read, call& done) {
+  query_sink sink{parts_.outbox, read};
+  reply_packer<query_format> one{{read.content->getNumber()}, read.first++, 1, sink};
+  if (done.is_stopped())
+    one.next().error("ERR the query was stopped, because the client has closed its side of the connection");
+  else if (done.budget.exceeded())
+    one.next().error(query_format::too_large);
+  else
+    one.next().copy(done.result->asReader());
+  one.finish();
+  ++answered_;
 }
 
 void parallel_queries::abandon() {

@@ -22,6 +22,9 @@ class parallel_queries final : public background_tasks::readers {
 public:
   using client = read_rounds::client;
 
+  /// TCP does not reveal whether a client has left, or has closed only its sending side. Each of its queries thus gets this time.
+  static constexpr std::chrono::seconds closed_stream_time{1};
+
   /// The parts of the replica that this class uses. They must outlive it.
   struct other_parts {
     execution& performed;
@@ -45,6 +48,9 @@ public:
   bool has(const client& from) const;
   /// Asks the running queries to stop whose clients no longer wait.
   void stop_unwanted();
+  /// Stops the running or waiting query of a stream whose connection is closed, if it was parked `closed_stream_time` ago.
+  /// Unless that query completes first, its reply is an error.
+  void close(const client& from, uint32_t stream, time_point now);
   /// Stops all queries, and closes their readers. Their streams continue with a new attempt.
   void abandon();
   void describe(status_entries& to) const;
@@ -68,13 +74,16 @@ private:
     thread* runner = nullptr;            // null while the job waits
     std::shared_ptr<call> opened{};
     bool is_launched = false;
+    bool is_closed = false;
   };
   using job_list = std::list<job>;
 
+  job_list::iterator find(const client& from, uint32_t stream);
   job_list::iterator next_to_open();
   pending_read* awaiting(const job& running) const;
   void run(thread& runner, call& opened) const;
   void finish_if_done(thread& runner);
+  void answer(pending_read& read, call& done);
 
   other_parts parts_;
   job_list jobs_; // oldest first

@@ -105,6 +105,11 @@ size_t client_table::close_now(selection which) {
   return selected.size();
 }
 
+bool client_table::has_closed(uint64_t id) const {
+  auto found = clients_.find(id);
+  return found == clients_.end() || found->second.state.has_ended_input();
+}
+
 bool client_table::has_unanswered() const {
   return std::ranges::any_of(clients_, [](auto& entry) { return !entry.second.state.finished(); });
 }

@@ -102,6 +102,8 @@ public:
   /// Sends the last replies, and closes all sockets.
   void stop();
 
+  /// Returns whether the client is disconnected, or has closed its sending side.
+  bool has_closed(uint64_t id) const;
   std::vector<client_view> views() const;
   size_t size() const { return clients_.size(); }
   size_t unread_bytes() const { return unread_bytes_; }

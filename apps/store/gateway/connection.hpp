@@ -51,6 +51,7 @@ public:
   void end_input() { input_ = is_dismissed() ? input::dismissed : input::ended; }
   /// Like `end_input`, but the node has ended the input. A blocking command then gets an error.
   void dismiss() { input_ = input::dismissed; }
+  bool has_ended_input() const { return input_ == input::ended; }
   bool is_dismissed() const { return input_ == input::dismissed; }
   /// Continues with buffered commands. Returns false if there are none, or if they still have to wait.
   bool resume();

@@ -12,6 +12,7 @@ namespace {
 constexpr std::chrono::milliseconds gateway_tick_interval{100};
 constexpr int max_timeouts = 4;                     // No command waits longer than so many times `request-timeout`.
 constexpr std::chrono::seconds max_health_delay{1}; // After this time, `Health` shows that the local replica lags.
+constexpr size_t max_closed_streams = 64;           // in one Alive; the oldest reads come first, as they do at the replica
 
 // The tickets of the gateway's own operations.
 constexpr uint64_t own_connection = UINT64_MAX;
@@ -487,6 +488,15 @@ void gateway::on_health(const message<schema::Health>& health) {
   send_alive();
 }
 
+std::vector<uint32_t> gateway::closed_streams() const {
+  std::vector<uint32_t> streams;
+  for (auto id : session_.readers())
+    if (streams.size() < max_closed_streams && id != own_connection && clients_.has_closed(id)
+        && std::ranges::count(streams, static_cast<uint32_t>(id)) == 0)
+      streams.push_back(static_cast<uint32_t>(id));
+  return streams;
+}
+
 void gateway::send_alive() {
   if (!replicas_.current())
     return;
@@ -494,6 +504,8 @@ void gateway::send_alive() {
   alive->setNode(options_.node);
   session_.write(*alive);
   masters_.write(*alive);
+  if (auto closed = closed_streams(); !closed.empty())
+    alive->setClosedStreams({closed.data(), closed.size()});
   send(replicas_.current(), alive.finish());
 }
 

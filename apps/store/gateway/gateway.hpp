@@ -166,6 +166,7 @@ private:
   void follow_master();
   void on_replaced();
   void announce(const master_choice::change& moved);
+  std::vector<uint32_t> closed_streams() const;
   void send_alive();
   void follow_readiness(readiness::action next);
   void on_exit_message(const caf::exit_msg& exit_message);

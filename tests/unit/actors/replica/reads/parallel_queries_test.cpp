@@ -155,6 +155,35 @@ TEST_CASE_FIXTURE(fixture, "a running query is asked to stop when its client no 
   CHECK(answers().empty());
 }
 
+constexpr parallel_queries::time_point late{parallel_queries::closed_stream_time};
+
+TEST_CASE_FIXTURE(fixture, "the query of a closed stream stops after a second, also if it has waited for a thread") {
+  park(client, 1, {{"GET", "a"}});
+  SUBCASE("running") {
+    launch();
+    subject.close(other.ptr(), 0, late);
+    subject.close(client.ptr(), 1, late);
+    subject.close(client.ptr(), 0, late - std::chrono::milliseconds{1});
+    CHECK_FALSE(latest_attempt->should_stop());
+    subject.close(client.ptr(), 0, late);
+  }
+  SUBCASE("waiting") {
+    subject.close(client.ptr(), 0, late);
+    launch();
+  }
+  CHECK(latest_attempt->should_stop());
+  finish[0]();
+  CHECK(answers() == texts{"error"});
+}
+
+TEST_CASE_FIXTURE(fixture, "a closed stream gets the result of a query that has completed") {
+  park(client, 1, {{"GET", "a"}});
+  launch();
+  subject.close(client.ptr(), 0, late);
+  finish[0]();
+  CHECK(answers() == texts{"a"});
+}
+
 TEST_CASE_FIXTURE(fixture, "a query needs the state at which it was parked, and a query with a position needs the latest one") {
   park(client, 1, {{"GET", "a"}});
   park(other, 1, {{std::string{reserved::at}, "GET", "a"}});
