@@ -137,7 +137,7 @@ public:
     if (is_write)
       return write(command, at.attempt);
     or_fail(failure_, [this] { read_schema_.run(); }); // After an interrupt, SQLite would keep a part of the statistics.
-    query_limit_.emplace(connection_, directory_, options_.max_query_time, waited_.value_or(time_since_first_read(at.attempt)),
+    query_limit_.emplace(connection_, file_system_, options_.max_query_time, waited_.value_or(time_since_first_read(at.attempt)),
                          at.attempt);
     command();
   }

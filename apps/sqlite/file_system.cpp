@@ -62,6 +62,7 @@ int file_system::read(sqlite3_file* file, void* bytes, int size, sqlite3_int64 o
 int file_system::write(sqlite3_file* file, const void* bytes, int size, sqlite3_int64 offset) {
   auto& added = static_cast<const open_file&>(*file->pMethods);
   auto code = added.base->xWrite(file, bytes, size, offset);
+  ++added.owner->writes_;
   added.owner->has_failed_write |= code != SQLITE_OK;
   return code;
 }

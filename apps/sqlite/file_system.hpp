@@ -13,7 +13,7 @@ namespace synod::sqlite {
 ///
 /// - `'now'` is log time, also in the default of a column.
 /// - Temporary files lie in the database's directory, because a container may have no other writable one.
-/// - Failed writes are noted. SQLITE_FULL alone does not show whether a disk is full, or an AUTOINCREMENT has run out.
+/// - Writes are counted, and failed ones are noted. SQLITE_FULL alone may also mean that an AUTOINCREMENT has run out.
 /// - Reads are reported, so that they can be interrupted.
 class file_system : private sqlite3_vfs {
 public:
@@ -23,6 +23,8 @@ public:
   file_system& operator=(const file_system&) = delete;
 
   const char* name() const { return name_.c_str(); }
+  const std::filesystem::path& directory() const { return directory_; }
+  uint64_t writes() const { return writes_; }
 
   int64_t now_ms = 0; ///< since 1970
   bool has_failed_write = false;
@@ -39,6 +41,7 @@ private:
   sqlite3_vfs* base_ = sqlite3_vfs_find(nullptr);
   std::filesystem::path directory_;
   std::string name_;
+  uint64_t writes_ = 0;
 };
 
 } // namespace synod::sqlite

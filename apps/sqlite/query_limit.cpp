@@ -12,20 +12,21 @@ constexpr std::chrono::milliseconds min_time{50}; // A short query may have wait
 
 } // namespace
 
-query_limit::query_limit(const connection& in, const std::filesystem::path& directory, milliseconds max_time, milliseconds waited,
+query_limit::query_limit(const connection& in, const file_system& files, milliseconds max_time, milliseconds waited,
                          machine_attempt* attempt)
   : handle_{in.get()},
+    files_{files},
     max_time_{max_time},
     left_time_{std::max(max_time - waited, std::min(max_time, min_time))},
     attempt_{attempt},
-    space_{directory, started_} {
+    space_{files.directory(), started_} {
   constexpr int instructions_per_check = 100;
   auto check = [](void* self) { return int{static_cast<query_limit*>(self)->is_reached()}; };
   sqlite3_progress_handler(handle_, instructions_per_check, check, this);
 }
 
 std::string query_limit::reason() const {
-  if (space_.was_exceeded())
+  if (space_.was_exceeded() && has_written())
     return "the query was stopped, because its temporary files would fill the disk";
   auto text = fmt::format("the query was stopped after {} ms (max_query_time)", max_time_.count());
   auto waited = max_time_ - left_time_;
@@ -34,7 +35,7 @@ std::string query_limit::reason() const {
 
 bool query_limit::is_reached() {
   auto now = clock::now();
-  return space_.is_exceeded(now) || now - started_ >= left_time_ || (attempt_ && attempt_->should_stop())
+  return (space_.is_exceeded(now) && has_written()) || now - started_ >= left_time_ || (attempt_ && attempt_->should_stop())
          || worker::is_awaited(); // A node that stops drops the result.
 }
 

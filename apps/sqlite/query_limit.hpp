@@ -3,6 +3,7 @@
 
 #include "synod/actors/role/machine/machine_attempt.hpp"
 #include "synod/apps/sqlite/connection.hpp"
+#include "synod/apps/sqlite/file_system.hpp"
 #include "synod/apps/sqlite/space_watch.hpp"
 
 namespace synod::sqlite {
@@ -14,8 +15,8 @@ class query_limit {
 public:
   using milliseconds = std::chrono::milliseconds;
 
-  /// `in`, `directory` and `attempt` must outlive this object. `attempt` may be null. `waited` counts towards `max_time`.
-  query_limit(const connection& in, const std::filesystem::path& directory, milliseconds max_time, milliseconds waited = {},
+  /// `in`, its `files` and `attempt` must outlive this object. `attempt` may be null. `waited` counts towards `max_time`.
+  query_limit(const connection& in, const file_system& files, milliseconds max_time, milliseconds waited = {},
               machine_attempt* attempt = nullptr);
   ~query_limit() { sqlite3_progress_handler(handle_, 0, nullptr, nullptr); }
   query_limit(const query_limit&) = delete;
@@ -30,7 +31,12 @@ public:
 private:
   using clock = std::chrono::steady_clock;
 
+  /// Other files may also have taken the space.
+  bool has_written() const { return files_.writes() > earlier_writes_; }
+
   sqlite3* handle_;
+  const file_system& files_;
+  uint64_t earlier_writes_ = files_.writes();
   milliseconds max_time_;
   milliseconds left_time_;
   machine_attempt* attempt_;

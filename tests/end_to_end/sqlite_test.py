@@ -263,7 +263,11 @@ def test_a_node_with_a_full_database_disk_stops_and_catches_up_later(mounts, sta
         shutil.copytree(cluster.dir + "/kept", directory, dirs_exist_ok=True)
         cluster.start("c")
         cluster.fill(5)
+        without_files = cluster.client("c", timeout=60)
+        without_files.send(("TEXT", numbers(-1) + "SELECT count(*) FROM n"))
+        wait_until(lambda: cluster.replica("c")["slow queries"] == 1, "the query runs")
         disk.fill(left=12 << 20)
+        assert "max_query_time" in str(without_files.read())
         with pytest.raises(ReplyError, match="would fill the disk"):
             cluster.number(
                 "c", "SELECT count(*) FROM (SELECT a.bytes, b.id FROM filler a, filler b ORDER BY 2, 1 LIMIT -1 OFFSET 1)"
