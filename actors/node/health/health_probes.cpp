@@ -79,10 +79,12 @@ std::vector<health_probes::probe> health_probes::due(time_point now) {
     }
   auto asks_others = needs_other_replicas();
   for (auto& [node, replica] : replicas_) {
-    auto pause = replica.in_flight != 0 ? retry_pause : min_probe_pause;
+    auto pause = replica.in_flight.empty() ? min_probe_pause : retry_pause;
     if ((node != self_.id && !asks_others) || (replica.asked && now - *replica.asked < pause))
       continue;
-    replica.in_flight = ++reads_;
+    if (replica.in_flight.size() == max_reads_in_flight)
+      replica.in_flight.erase(replica.in_flight.begin());
+    replica.in_flight[++reads_] = now;
     replica.asked = now;
     all.push_back({replica.handle, caf::make_message(replica_probe(reads_))});
   }
@@ -154,13 +156,14 @@ void health_probes::on_highest(schema::Highest::Reader highest, time_point now) 
 
 bool health_probes::on_read(schema::QueryReplies::Reader replies) {
   for (auto& [node, replica] : replicas_) {
-    if (replica.in_flight == 0 || replica.in_flight != replies.getNumber())
+    auto read = replica.in_flight.find(replies.getNumber());
+    if (read == replica.in_flight.end())
       continue;
-    replica.in_flight = 0;
     if (!replies.getRefused()) {
-      replica.answered = replica.asked;
+      replica.answered = read->second;
       replica.confirmed = std::max(replica.confirmed, replica.answered);
     }
+    replica.in_flight.erase(replica.in_flight.begin(), std::next(read));
     return true;
   }
   return false;

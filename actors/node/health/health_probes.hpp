@@ -38,12 +38,13 @@ struct node_weaknesses {
 /// Late answers only make the node *busy*. The node is *cut off* if its links to a majority are lost (`link_watch`).
 ///
 /// Bounds: one entry for each connected acceptor and replica. A replica gets no further read until it has answered, or until
-/// `retry_pause` has passed.
+/// `retry_pause` has passed. The answers to its latest `max_reads_in_flight` reads count.
 class health_probes {
 public:
   using time_point = caf::actor_clock::time_point;
 
   static constexpr std::chrono::seconds retry_pause{10};
+  static constexpr size_t max_reads_in_flight = 30;
 
   struct probe {
     caf::strong_actor_ptr to;
@@ -112,7 +113,7 @@ private:
   };
   struct replica_state {
     caf::strong_actor_ptr handle;
-    uint64_t in_flight = 0; // number of the unanswered read, or 0
+    std::map<uint64_t, time_point> in_flight{}; // when each unanswered read was sent, by its number
     std::optional<time_point> asked{};
     std::optional<time_point> answered{};    // when the latest answered read was sent
     std::optional<time_point> confirmed{};   // the same, plus the rounds of work since

@@ -168,6 +168,19 @@ TEST_CASE_FIXTURE(fixture, "reads do not pile up at a replica that cannot answer
   CHECK(reads == 3);
 }
 
+TEST_CASE_FIXTURE(fixture, "the answer to a read counts as the latest read, even if a further one was sent meanwhile") {
+  probe();
+  auto [first, sent] = std::pair{read, now};
+  now += health_probes::retry_pause;
+  REQUIRE(probe() == 1);
+  auto second = std::exchange(read, first);
+  answer_read();
+  CHECK(subject.last_read() == sent);
+  read = second;
+  answer_read();
+  CHECK(subject.last_read() == now);
+}
+
 TEST_CASE_FIXTURE(fixture, "the tolerated failures count neither silent nor stopping nodes, and need a replica too") {
   probe();
   answer({1, 2, 3, 4});
