@@ -256,8 +256,11 @@ void change_answer::await_snapshots(const node_set& exempt, const std::string& r
     return wait(pending_text(node_));
   if (node_.awaits_snapshots(exempt)) {
     auto lacking = node_.members.replicas_without_snapshot();
-    return wait(fmt::format("keep the data of old nodes: too few snapshots of the slots below {} are durable; waiting for {}",
-                            from, member_names(node_.latest(), [&](auto& entry) { return lacking.contains(entry.id); })));
+    auto is_lacking = [&](auto& entry) { return lacking.contains(entry.id); };
+    auto down = member_names(node_.latest(), [&](auto& one) { return is_lacking(one) && !node_.connected().contains(one.id); });
+    return wait(fmt::format("keep the data of old nodes: too few snapshots of the slots below {} are durable; waiting for {}{}",
+                            from, member_names(node_.latest(), is_lacking),
+                            down.empty() ? "" : "; start or remove the nodes that do not answer: " + down));
   }
   finish(outcome::DONE, fmt::format("configuration {} applies from slot {}; {}", node_.members.number(), from, result));
 }

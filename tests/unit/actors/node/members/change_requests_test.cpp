@@ -55,6 +55,16 @@ TEST_CASE_FIXTURE(fixture, "a removal is done only with a fresh read and enough 
   CHECK(remove("c") == outcome::DONE);
 }
 
+TEST_CASE_FIXTURE(fixture, "a change that waits for snapshots names the replicas that do not answer") {
+  decide(without_member(node.latest(), named("c")));
+  node.last_read = node.now;
+  remove("c");
+  CHECK(poller.state().getText().endsWith("start or remove the nodes that do not answer: b"));
+  connect(named("b"));
+  remove("c");
+  CHECK(std::string{poller.state().getText().cStr()}.find("do not answer") == std::string::npos);
+}
+
 TEST_CASE_FIXTURE(fixture, "a removal spares a node that has taken the name afterwards") {
   connect(named("b"));
   auto namesake = named("c");
