@@ -17,7 +17,7 @@ namespace synod::http {
 class metrics_text {
 public:
   static constexpr const char* content_type = "text/plain; version=0.0.4; charset=utf-8";
-  static constexpr size_t max_series = 400;
+  static constexpr size_t max_series = 500;
 
   /// `of_port` has the entries of the HTTP port that serves the node.
   void add(const std::string& cluster, schema::NodeStatus::Reader status, schema::RoleStatus::Reader of_port);
