@@ -1,5 +1,7 @@
 // Scenarios about the time after a restart, a replacement or a restore, and about state machines that throw.
 #include "simulation/scenarios/scenarios.hpp"
+#include "synod/actors/library/roles/role_of.hpp"
+#include "synod/actors/library/roles/stored.hpp"
 #include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/machine/machine_wrapper.hpp"
@@ -336,6 +338,37 @@ void fetched_snapshot_is_refused(scripted_cluster& cluster) {
   cluster.check(cluster.readiness(lagging) == "ok", "the replica has fetched another snapshot");
 }
 
+/// An interceptor, because such a role runs on all nodes of a scenario.
+class note_keeper : public interceptor<> {
+  synod::stored<int64_t> note_{*this, "note"};
+};
+
+role_definition note_keeper_role() {
+  return role_of<note_keeper>("note-keeper", "keeps a value on disk");
+}
+
+void role_is_removed(scripted_cluster& cluster) {
+  cluster.expect(a, "SET key value", "OK");
+  auto file = *cluster.host(a).file();
+  for (auto& described : file.nodes)
+    std::erase(described.roles, "note-keeper");
+  for (auto each : {a, b, c}) {
+    auto& host = cluster.host(each);
+    cluster.kill(each);
+    auto files = host.disk().copy();
+    auto deleted = std::erase_if(files, [](auto& entry) { return entry.first.starts_with("/data/note-keeper/"); });
+    cluster.check(deleted > 0, "the role has had a directory");
+    host.disk().put_back(files);
+    host.assign(std::make_shared<const synod::cluster>(file), host.node_name());
+  }
+  for (auto each : {a, b, c})
+    cluster.start(each);
+  cluster.wait_until("all nodes are ready", 3s, [&] {
+    return std::ranges::all_of(std::array{a, b, c}, [&](node each) { return cluster.readiness(each) == "ok"; });
+  });
+  cluster.expect(c, "GET key", "value");
+}
+
 constexpr scenario_cluster with_snapshots{.options = "[replica]\nsnapshot-after = \"32KiB\""};
 constexpr scenario_cluster with_slow_fetches{
   .options = "[replica]\nsnapshot-after = \"32KiB\"\nsnapshot-rate = \"64KiB\"\nsnapshot-chunk = \"16KiB\""};
@@ -365,6 +398,10 @@ constexpr scenario all[] = {
    with_faulty_store},
   {"fetched-snapshot-is-refused", "a replica that cannot load a fetched snapshot is unready, and tries again",
    fetched_snapshot_is_refused, with_faulty_store},
+  {"role-is-removed",
+   "all nodes serve within 3 s after a role with a stored value was removed, and its directories were deleted",
+   role_is_removed,
+   {.role = note_keeper_role}},
 };
 
 } // namespace restart_stories
