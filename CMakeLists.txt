@@ -40,6 +40,11 @@ if(PROJECT_IS_TOP_LEVEL)
     add_compile_options(--param=ggc-min-heapsize=1000000) # The compiler saves time by collecting garbage only above 1 GB.
   endif()
 endif()
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_FLAGS MATCHES -fsanitize)
+  # Otherwise a program that needs one function of a group of sources contains most of the library.
+  add_compile_options(-ffunction-sections)
+  add_link_options(LINKER:--gc-sections)
+endif()
 if(SYNOD_HARDENING)
   include(config/cmake/hardening.cmake)
 endif()
