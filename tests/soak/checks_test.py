@@ -181,13 +181,13 @@ def test_leaks_are_found():
 
 
 def test_a_slow_machine_gets_the_same_faults_as_a_fast_one(monkeypatch, tmp_path):
-    monkeypatch.setattr(nemesis, "FAULTS", (nemesis.Kill, nemesis.KillAll, nemesis.Stop, nemesis.ResetClients))
+    monkeypatch.setattr(nemesis.StoreNemesis, "FAULTS", (nemesis.Kill, nemesis.KillAll, nemesis.Stop, nemesis.ResetClients))
 
     def calls(tick_seconds):
         monkeypatch.setattr(nemesis, "time", Mock(monotonic=itertools.count(0, tick_seconds).__next__))
         cluster = Mock(layout="abc", dir=tmp_path, node_name=str, wait_for_service=lambda limit: 0)
         load = Mock(stopping=Mock(wait=lambda seconds: False))
-        nemesis.Nemesis(cluster, Mock(), Mock(), seed=7, seconds=60).follow(load)
+        nemesis.StoreNemesis(cluster, Mock(), Mock(), seed=7, seconds=60).follow(load)
         return cluster.mock_calls
 
     assert calls(0.1) == calls(10) != []

@@ -1,7 +1,7 @@
 """Injects random faults with pauses between them. Two faults may coincide if together they leave a majority intact.
 
-To add a fault, derive a class from Fault and list it in FAULTS. Faults never destroy durable state: they do not shorten a log or
-wipe a directory, and they delete only the newer of two snapshots."""
+To add a fault, derive a class from Fault and list it in FAULTS. The faults of this file never destroy durable state: they do not
+shorten a log or wipe a directory, and they delete only the newer of two snapshots."""
 
 import contextlib
 import os
@@ -21,7 +21,6 @@ PAUSE = (0.5, 4.0)  # seconds between two faults
 # Ranges for the seconds that a fault lasts. Some bugs show only between two timeouts, such as those of elections (0.5 to 5 s)
 # and of requests (3 s), so every range is used equally often.
 DURATIONS = ((0.2, 0.5), (0.5, 1.0), (1.0, 2.0), (2.0, 3.0), (3.0, 5.0), (5.0, 10.0))
-TWO_SHARE = 0.35  # probability that a second fault is added
 START_LIMIT = 60  # seconds for starting or stopping nodes
 SERVICE_LIMIT = 30.0  # seconds until every node acknowledges writes again
 
@@ -49,9 +48,10 @@ class Fault:
     affected = 0  # the number of nodes that the fault targets
     serves = False  # whether these nodes must still serve their clients
     restarts = False  # whether their processes exit
+    loses_data = False  # whether they lose a directory, or their shared memory
 
     def __init__(self, nemesis, nodes):
-        self.cluster, self.resets, self.nodes = nemesis.cluster, nemesis.resets, nodes
+        self.nemesis, self.cluster, self.nodes = nemesis, nemesis.cluster, nodes
 
     @classmethod
     def possible(cls, cluster):
@@ -95,8 +95,7 @@ class LoseSnapshot(Kill):
 
     def begin(self):
         super().begin()
-        for node in self.nodes:
-            directory = os.path.join(self.cluster.data(node), "replica")
+        for directory in (each for node in self.nodes for each in self.cluster.replica_directories(node)):
             stored = sorted(each for each in os.listdir(directory) if each.endswith(".snapshot"))
             if len(stored) > 1:
                 os.remove(os.path.join(directory, stored[-1]))
@@ -123,12 +122,12 @@ class PauseHost(Stop):
 
     @classmethod
     def possible(cls, cluster):
-        return cluster.network.supports(silent_ports([1]))
+        return cluster.loopback.supports(silent_ports([1]))
 
     def begin(self):
         super().begin()
         ports = [port for node in self.nodes for port in ports_of(self.cluster.processes[node].pid)]
-        self.silence = self.cluster.network.start(silent_ports(ports))
+        self.silence = self.cluster.loopback.start(silent_ports(ports or [1]))  # The process may have crashed.
 
     def end(self):
         self.silence.close()
@@ -139,7 +138,7 @@ class SlowLinks(Fault):
     """Delays the packets between all nodes, and limits their total rate. The clients' connections stay fast."""
 
     name = "slow links"
-    # The guarantees expect 8 Mbit/s for each link. Here all links share the rate, and four idle nodes already send 1.5 Mbit/s.
+    # The guarantees expect 8 Mbit/s for each link. Here three ports share the rate, and four idle nodes already send 1.5 Mbit/s.
     MEGABITS_PER_SECOND, ROUND_TRIP_SECONDS = (8, 16, 32), (0.01, 0.05, 0.2)
 
     def __init__(self, nemesis, nodes):
@@ -148,10 +147,11 @@ class SlowLinks(Fault):
 
     @classmethod
     def possible(cls, cluster):
-        return cluster.network.supports(slow_ports([1], megabits_per_second=1, round_trip_seconds=0))
+        return cluster.loopback.supports(slow_ports([1], megabits_per_second=1, round_trip_seconds=0))
 
     def begin(self):
-        self.slowness = self.cluster.network.start(slow_ports(self.cluster.address.values(), self.rate, self.round_trip))
+        ports = self.cluster.peer_ports()
+        self.slowness = self.cluster.loopback.start(slow_ports(ports, self.rate * (len(ports) // 3), self.round_trip))
 
     def end(self):
         self.slowness.close()
@@ -163,10 +163,10 @@ class ResetClients(Fault):
     name = "clients reset"
 
     def begin(self):
-        self.resets.ask()
+        self.nemesis.resets.ask()
 
     def end(self):
-        self.resets.ask()
+        self.nemesis.resets.ask()
 
 
 class ResetLinks(Fault):
@@ -193,7 +193,7 @@ class ResetLinks(Fault):
                 return True
 
     def begin(self):
-        for port in self.cluster.address.values():
+        for port in self.cluster.peer_ports():
             reset_connections(port)
 
     def end(self):
@@ -264,110 +264,144 @@ class AllDisksFull(FullDisk):
     name, affected, serves = "all disks full", 3, False
 
 
-FAULTS = (
-    Kill,
-    KillAll,
-    Terminate,
-    LoseSnapshot,
-    Stop,
-    PauseHost,
-    SlowLinks,
-    ResetClients,
-    ResetLinks,
-    ReplaceNode,
-    FullDisk,
-    AllDisksFull,
-)
-
-
 class Nemesis:
-    """Draws faults from a shuffled deck, so that all kinds are equally frequent.
-
-    Processes must live long enough to reveal leaks. In each third of the run, one node is therefore spared from individual
-    restarts, and all nodes are killed together only in the first half.
+    """Draws faults from a shuffled deck, so that all kinds are equally frequent. A subclass checks the cluster after each round.
 
     Only the drawn pauses and durations count as time, so the faults of a seed do not depend on the machine's speed."""
 
-    def __init__(self, cluster, resets, pauses, seed, seconds):
-        self.cluster, self.resets, self.pauses = cluster, resets, pauses
+    FAULTS = ()
+    MINORITY = 1
+    TWO_SHARE = 0.35  # probability that a second fault is added
+    ROUND_LIMIT = START_LIMIT + 10  # seconds
+
+    def __init__(self, cluster, seed, seconds):
+        self.cluster = cluster
         self.rng = random.Random("faults %s" % seed)
         self.begin, self.seconds = time.monotonic(), seconds
         self.planned_seconds = 0  # the sum of the pauses and durations drawn so far
-        self.nodes = list(cluster.layout)
-        self.minority = (len(self.nodes) - 1) // 2
-        self.spared = [self.rng.choice(self.nodes) for _ in range(3)]
-        self.possible = [each for each in FAULTS if each.possible(cluster)]
-        self.unsupported = [each.name for each in FAULTS if each not in self.possible]
+        self.possible = [each for each in self.FAULTS if each.possible(cluster)]
+        self.unsupported = [each.name for each in self.FAULTS if each not in self.possible]
         self.deck = []
         self.durations = []  # a second deck
         self.done = Counter()
         self.recent = deque(maxlen=20)  # printed if the test fails
 
-    def part(self):
-        """Returns the progress of the run in thirds, from 0 to just below 3."""
-        return min(2.999, 3 * self.planned_seconds / self.seconds)
-
     def follow(self, load):
         """Injects faults until the time is up or a check has failed."""
         while self.planned_seconds < self.seconds and not self.wait(load, self.rng.uniform(*PAUSE)):
-            self.round(load)
+            self.round(load, self.draw(), self.draw_duration())
 
     def wait(self, load, seconds):
         """Advances the run by `seconds`. Returns whether the load has stopped."""
         self.planned_seconds += seconds
         return load.stopping.wait(seconds)
 
-    def round(self, load):
-        faults, seconds = self.draw(), self.draw_duration()
-        name = " and ".join(sorted(each.name for each in faults))
-        self.pauses.begin_fault(name, [node for each in faults for node in each.nodes if not each.serves])
+    def round(self, load, faults, seconds):
         self.log(
             "%s for %.1f s: %s"
-            % (name, seconds, ", ".join(self.cluster.node_name(node) for each in faults for node in each.nodes) or "-")
+            % (name_of(faults), seconds, ", ".join(self.cluster.node_name(node) for each in faults for node in each.nodes) or "-")
         )
-        with time_limit(START_LIMIT + 10, name):
+        with time_limit(self.ROUND_LIMIT, name_of(faults)):
             for each in faults:
                 each.begin()
             self.wait(load, seconds)
-            for each in faults:
+            for each in self.in_order_of_ends(faults):
                 each.end()
-        took = self.cluster.wait_for_service(limit=SERVICE_LIMIT)
-        self.pauses.end_fault()
-        self.log("all nodes serve, after %.2f s" % took)
+        self.log("all nodes serve, after %.2f s" % self.await_service(faults))
         self.done.update(each.name for each in faults)
+
+    def in_order_of_ends(self, faults):
+        return faults
+
+    def await_service(self, faults):
+        """Returns the seconds until the cluster has recovered."""
+        raise NotImplementedError
 
     def draw_duration(self):
         self.durations = self.durations or self.rng.sample(DURATIONS, len(DURATIONS))
         return self.rng.uniform(*self.durations.pop())
 
     def draw(self):
-        first = self.deal(len(self.nodes))
-        if first.affected > self.minority or self.rng.random() > TWO_SHARE:
+        first = self.deal()
+        if first.affected > self.MINORITY or self.rng.random() > self.TWO_SHARE:
             return [first]
-        return [first, self.deal(self.minority - first.affected, besides=first)]
+        return [first, self.deal(besides=first)]
 
-    def deal(self, max_nodes, besides=None):
-        """Returns the first fault in the deck that is allowed now. Prefers those that kill all nodes, which are rarely
-        allowed."""
+    def deal(self, besides=None):
+        """Returns the first fault in the deck that is allowed now."""
         while True:
-            for kind in sorted(self.deck, key=lambda kind: not self.kills_all(kind)):
-                if kind.affected <= max_nodes and self.fits(kind) and (besides is None or kind is not type(besides)):
+            for kind in sorted(self.deck, key=self.rank):
+                if self.fits(kind, besides):
                     self.deck.remove(kind)
-                    return kind(self, self.rng.sample(self.candidates(kind), kind.affected))
+                    return kind(self, self.targets(kind))
             self.deck += self.rng.sample(self.possible, len(self.possible))
 
-    def fits(self, kind):
-        return not self.kills_all(kind) or self.part() % 1 < 0.5
+    def rank(self, kind):
+        """Kinds with a lower rank are dealt first."""
+        return 0
 
-    def kills_all(self, kind):
-        return kind.restarts and kind.affected > self.minority
+    def fits(self, kind, besides):
+        return besides is None or (kind is not type(besides) and kind.affected + besides.affected <= self.MINORITY)
 
-    def candidates(self, kind):
-        if not kind.restarts or kind.affected > self.minority:
-            return self.nodes
-        return [node for node in self.nodes if node != self.spared[int(self.part())]]
+    def targets(self, kind):
+        nodes = list(self.cluster.layout)
+        return nodes if kind.affected > self.MINORITY else self.rng.sample(nodes, kind.affected)
 
     def log(self, text):
         self.recent.append("at %.2f s %s" % (time.monotonic() - self.begin, text))
         with open(os.path.join(self.cluster.dir, "faults"), "a") as f:
             print(time.strftime("%H:%M:%S"), self.recent[-1], file=f)
+
+
+def name_of(faults):
+    return " and ".join(sorted(each.name for each in faults))
+
+
+class StoreNemesis(Nemesis):
+    """Processes must live long enough to reveal leaks. In each third of the run, one node is therefore spared from individual
+    restarts, and all nodes are killed together only in the first half."""
+
+    FAULTS = (
+        Kill,
+        KillAll,
+        Terminate,
+        LoseSnapshot,
+        Stop,
+        PauseHost,
+        SlowLinks,
+        ResetClients,
+        ResetLinks,
+        ReplaceNode,
+        FullDisk,
+        AllDisksFull,
+    )
+
+    def __init__(self, cluster, resets, pauses, seed, seconds):
+        super().__init__(cluster, seed, seconds)
+        self.resets, self.pauses = resets, pauses
+        self.spared = [self.rng.choice(list(cluster.layout)) for _ in range(3)]
+
+    def part(self):
+        """Returns the progress of the run in thirds, from 0 to just below 3."""
+        return min(2.999, 3 * self.planned_seconds / self.seconds)
+
+    def round(self, load, faults, seconds):
+        self.pauses.begin_fault(name_of(faults), [node for each in faults for node in each.nodes if not each.serves])
+        super().round(load, faults, seconds)
+        self.pauses.end_fault()
+
+    def await_service(self, faults):
+        return self.cluster.wait_for_service(limit=SERVICE_LIMIT)
+
+    def rank(self, kind):
+        return not self.kills_all(kind)  # Such faults are rarely allowed.
+
+    def fits(self, kind, besides):
+        return super().fits(kind, besides) and (not self.kills_all(kind) or self.part() % 1 < 0.5)
+
+    def kills_all(self, kind):
+        return kind.restarts and kind.affected > self.MINORITY
+
+    def targets(self, kind):
+        spared = self.spared[int(self.part())] if kind.restarts and not self.kills_all(kind) else None
+        return self.rng.sample([node for node in self.cluster.layout if node != spared], kind.affected)

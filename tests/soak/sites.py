@@ -29,7 +29,7 @@ class Sites(Cluster):
         self.filled = 0  # the number of full disks
         self.filled_before, self.reported_until = 0, 0  # the previous number, and until when (ns) nodes may still report it
         self.namespaces = contextlib.ExitStack()
-        self.network = self.namespaces.enter_context(Loopback())
+        self.loopback = self.namespaces.enter_context(Loopback())
         super().__init__(extra=OPTIONS, secret=ctl("make-secret"))
         self.disks = {}  # empty if mounting is not possible
         try:
@@ -68,6 +68,12 @@ class Sites(Cluster):
 
     def data(self, name):
         return os.path.join(self.disk(name), self.node_name(name))
+
+    def replica_directories(self, name):
+        return [os.path.join(self.data(name), "replica")]
+
+    def peer_ports(self):
+        return list(self.address.values())
 
     def status(self):
         at = {self.node_name(site): site for site in self.layout}

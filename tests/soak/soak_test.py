@@ -1,4 +1,4 @@
-"""A short run of the soak test."""
+"""Short runs of the soak test."""
 
 import os
 import subprocess
@@ -11,10 +11,13 @@ RUN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "run")
 
 
 @pytest.mark.long
-def test_a_minute_of_faults_passes_all_checks():
+@pytest.mark.parametrize("options", ["--seed=7", "--embedded --seed=1", "--embedded --seed=2"])
+def test_a_minute_of_faults_passes_all_checks(options):
     # `timeout` sends its signals to the nodes as well, so a run that hangs leaves no process.
     done = subprocess.run(
-        ["timeout", "--kill-after=30", "500", sys.executable, RUN, "--minutes=1", "--seed=7"], stdout=subprocess.PIPE, text=True
+        ["timeout", "--kill-after=30", "500", sys.executable, RUN, "--minutes=1", *options.split()],
+        stdout=subprocess.PIPE,
+        text=True,
     )
     print(done.stdout)
     assert done.returncode == 0
