@@ -10,8 +10,7 @@
 
 namespace synod {
 
-/// Identifies a node in messages and ballots. The id is set in the cluster file or derived from the node's name, and never
-/// reused.
+/// Identifies a node in messages and ballots. A node draws its id when it gets a new data directory, so an id is never reused.
 using node_id = uint32_t;
 
 /// Index, from 1, of one position in the sequence of batches.

@@ -16,6 +16,7 @@ struct hash_key {
   bool is_set() const { return (low | high) != 0; }
   bool operator==(const hash_key&) const = default;
 
+  /// \cond
   /// `random` returns 64 random bits.
   static hash_key draw(const auto& random) { return {random(), random()}; }
   /// Both functions take any schema with the fields `hashKeyLow` and `hashKeyHigh`.
@@ -24,6 +25,7 @@ struct hash_key {
     builder.setHashKeyLow(low);
     builder.setHashKeyHigh(high);
   }
+  /// \endcond
 };
 
 } // namespace synod

@@ -44,6 +44,8 @@ inline typed_client<> connect(const std::filesystem::path& config_file, const co
 
 /// Like `connect`, for each group of the cluster file. Waits only until it has reached one group, so that a group which is down
 /// delays no call to the others. Calls to such a group wait for it, within their timeouts. Ignores `options.group`.
+///
+/// Provisional: this may change in a minor release.
 template <class State>
 group_clients<State> connect_groups(const std::filesystem::path& config_file, const machine<State>& described,
                                     const connect_options& options = {}) {

@@ -19,6 +19,8 @@ int run_node(const registry& known, int argc, char** argv);
 /// The part of a program that uses its node. It runs in its own thread from the start of the node on, possibly before the cluster
 /// serves. `stop` is requested after the drain time; the function then has 3 s to return, before the node stops anyway. If it
 /// returns earlier, the node keeps running. If it throws, the process exits with status 1.
+///
+/// Provisional: this may change in a minor release.
 template <class State>
 using node_function = std::type_identity_t<std::function<void(node_groups<State>& node, std::stop_token stop)>>;
 
@@ -54,10 +56,9 @@ struct node_program {
 /// \endcond
 
 /// Like `run_node`, for a program with its own state machine and its own work. `serve` may be empty, and its clients get
-/// `client`.
+/// `client`. Only the type of `serve` is provisional.
 ///
-///     return synod::run_program(machine, argc, argv, [](auto& node, std::stop_token stop) { serve_http(node.clients(), stop);
-///     });
+///     return synod::run_program(machine, argc, argv, [](auto& node, auto stop) { serve_http(node.clients(), stop); });
 template <class State>
 int run_program(const machine<State>& described, int argc, char** argv, node_function<State> serve = {},
                 client_options client = {}) {

@@ -84,9 +84,8 @@ struct workload {
   /// release, are upgraded and go back. Then all are upgraded, and the version is raised. Roles and checks are always the later
   /// ones.
   std::optional<release> earlier{};
-  /// For Synod's own tests: a write of a state on disk, with a key and a flag. It changes the state, and never ends if the flag
-  /// is
-  /// 1. The fault `interrupt` sends it, and lets the replicas undo it.
+  /// For Synod's own tests: a write of a state on disk, with a key and a flag. With the flag 1, it changes the state and never
+  /// ends. The fault `interrupt` sends it, and lets the replicas undo it.
   std::string runaway_command{};
 };
 
