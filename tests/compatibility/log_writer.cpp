@@ -55,6 +55,7 @@ public:
     auto batch = pvalue->initValue();
     batch.setTime(start_ms + 1000 * static_cast<int64_t>(slot_++));
     version_.write(batch);
+    hash_key{0x0706050403020100, 0x0f0e0d0c0b0a0908}.write(batch); // determines the order of SCAN
     auto list = batch.initRequests(static_cast<unsigned>(requests_.size()));
     for (unsigned i = 0; i < list.size(); ++i)
       list.setWithCaveats(i, *requests_[i]);

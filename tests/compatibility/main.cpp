@@ -5,6 +5,7 @@
 
 #include "synod/actors/library/roles/checkpointed_file.hpp"
 #include "synod/actors/library/roles/export_file.hpp"
+#include "synod/actors/library/roles/relay.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/storage/verify.hpp"
 #include "synod/actors/role/definition.hpp"
@@ -49,7 +50,8 @@ std::string printable(std::string_view bytes, size_t max_letters) {
   return text;
 }
 
-fixture_directory::fixture_directory(fs::path directory) : path{std::move(directory)}, known{with_gateway(with_store())} {
+fixture_directory::fixture_directory(fs::path directory)
+  : path{std::move(directory)}, known{with_gateway(with_store(with_relay()))} {
   test::temporary_directory etc; // A secret needs permissions that Git does not keep.
   write_file(etc.path() / "secret", std::string(32, 's'));
   fs::permissions(etc.path() / "secret", fs::perms::owner_read);

@@ -109,7 +109,7 @@ constexpr bool is_local =
 class message_kinds {
 public:
   message_kinds() {
-    add_interfaces<acceptor_actor, leader_actor, replica_actor, session_actor, gateway_actor, session_watcher_actor,
+    add_interfaces<acceptor_actor, leader_actor, replica_actor, session_actor, gateway_actor, session_watcher_actor, relay_actor,
                    node_actor>();
   }
 
@@ -209,8 +209,8 @@ void read_messages(fixture_directory& from) {
     from.results.push_back(fmt::format("protocol {} => supported", version));
   using namespace schema;
   describe_layouts<Promise, Truncation, SegmentStart, LogExtent, Identity, KnownNodes, KnownConfigurations, Incarnation,
-                   LastBackup, Crashes, ExportCheckpoint, SnapshotHead, SnapshotSessions, SnapshotNotifications, SnapshotState,
-                   SnapshotEnd>(kinds.layouts);
+                   LastBackup, Crashes, ExportCheckpoint, Promises, StoredValue, SnapshotHead, SnapshotSessions,
+                   SnapshotNotifications, SnapshotState, SnapshotEnd>(kinds.layouts);
   from.results.insert(from.results.end(), kinds.layouts.begin(), kinds.layouts.end());
 }
 
