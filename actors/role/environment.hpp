@@ -112,7 +112,7 @@ public:
   virtual std::unique_ptr<worker> make_worker(std::function<void()> on_entered);
 
   /// Called once by the node's replica. A real process then enforces the tracker's limits, and writes its note after a crash.
-  virtual void watch_operations(std::shared_ptr<operation_tracker> /*tracker*/) {}
+  virtual void watch_operations(const std::shared_ptr<operation_tracker>& /*tracker*/) {}
   /// Returns the memory of this host that outlasts the process, or null if the replica needs none. Thread-safe.
   virtual shared_pages* pages() { return nullptr; }
   /// Returns the same object to all replicas of a process.

@@ -210,9 +210,9 @@ public:
     return options_.known.machine(start.config()->state_machine)->make(start.config()->machine_options, random());
   }
 
-  void watch_operations(std::shared_ptr<operation_tracker> tracker) override {
+  void watch_operations(const std::shared_ptr<operation_tracker>& tracker) override {
     watchdog_.emplace(
-      std::move(tracker), start.config()->group,
+      tracker, start.config()->group,
       operation_watchdog::callbacks{[this](auto& text) { log_->warn("{}", text); }, [this](auto& why) { fatal(why); }});
   }
 
