@@ -8,6 +8,18 @@
 
 namespace synod {
 
+namespace {
+
+/// Gives a query the time of its arrival, or that of its commit if that is later. The commit lacks the slots since then, so with
+/// the present time, a lease that was renewed meanwhile would seem expired.
+void go_back(machine_context& at, std::chrono::milliseconds waited, int64_t commit_time) {
+  auto time = std::max(at.now + at.idle_ms - waited.count(), commit_time);
+  at.now = std::min(at.now, time);
+  at.idle_ms = time - at.now;
+}
+
+} // namespace
+
 /// One operation of a query, with its result.
 struct parallel_queries::call final : machine_attempt {
   call(const pending_read& read, const execution& state) : content{read.content}, index{read.first}, performed{state} {
@@ -109,22 +121,25 @@ bool parallel_queries::is_due(bool must_be_alone) {
   return !jobs_.empty() && in_use < (must_be_alone ? 1 : threads_.size()) && next_to_open() != jobs_.end();
 }
 
-void parallel_queries::open_next(time_point now) {
+void parallel_queries::open_next(const stored_commit& latest, time_point now) {
   auto& next = *next_to_open();
   next.runner = &*std::ranges::find(threads_, false, &thread::is_in_use);
   next.runner->is_in_use = true;
   next.opened = std::make_shared<call>(*parts_.rounds.parked(next.from, next.stream), parts_.performed);
   next.opened->is_unwanted = next.is_closed;
   auto waited = std::chrono::floor<std::chrono::milliseconds>(now - next.since);
-  parts_.performed.start_queries([&performed = parts_.performed, own = next.opened, waited] {
-    auto open = [&](arguments command, reply into, const machine_context& at) {
-      own->reader = performed.state().machine.traits().storage->open_reader(waited);
-      std::tie(own->command, own->into, own->at) = std::tie(command, into, at);
-      own->at.attempt = own.get();
-    };
-    own->result->setNil();
-    performed.answer_with(own->requested, reply{*own->result, own->budget}, open);
-  });
+  parts_.performed.start_queries(
+    [&performed = parts_.performed, own = next.opened, waited, end = latest.slot_out, time = latest.log_time] {
+      auto open = [&](arguments command, reply into, const machine_context& at) {
+        own->reader = performed.state().machine.traits().storage->open_reader(waited);
+        std::tie(own->command, own->into, own->at) = std::tie(command, into, at);
+        own->at.attempt = own.get();
+        if (end < performed.slot_out())
+          go_back(own->at, waited, time);
+      };
+      own->result->setNil();
+      performed.answer_with(own->requested, reply{*own->result, own->budget}, open);
+    });
 }
 
 void parallel_queries::launch_opened() {

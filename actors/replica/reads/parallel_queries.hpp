@@ -57,7 +57,7 @@ public:
 
   bool is_due(bool must_be_alone) override;
   slot_number needed_slot_out() override;
-  void open_next(time_point now) override;
+  void open_next(const stored_commit& latest, time_point now) override;
   void launch_opened() override;
 
 private:

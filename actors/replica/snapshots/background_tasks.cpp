@@ -105,7 +105,7 @@ bool background_tasks::start_next(time_point now) {
   } else if (has_storage_ && needs_commit && !execution_.is_in_batch()) { // S2
     start_commit(now);
   } else if (can_open_reader && !is_snapshot_new_) {
-    readers_->open_next(now);
+    readers_->open_next(latest_commit(), now);
   } else if (is_snapshot_new_ || (!has_output() && execution_.has_turn_for_background_tasks())) {
     start_step(now - std::exchange(step_due_since_, now));
   } else if (now >= next_description_ && execution_.has_turn_for_background_tasks()) {

@@ -28,7 +28,7 @@ public:
     /// Returns the slot_out that a commit needs for that query. Requires `is_due`.
     virtual slot_number needed_slot_out() = 0;
     /// Starts the task that opens its reader. The latest commit has the needed slots.
-    virtual void open_next(time_point now) = 0;
+    virtual void open_next(const stored_commit& latest, time_point now) = 0;
     /// Starts the query, if that task has ended since the last call.
     virtual void launch_opened() = 0;
 

@@ -135,7 +135,7 @@ stored_commit state_directory::commit(replicated_state& state, const retention_p
   auto mark = make_mark(state, {origin_, state.slot_out, points});
   const machine_call named{"commit", state.slot_out};
   storage_of(state).commit(mark);
-  return {state.slot_out, points, std::move(mark), files_->used_bytes(path()), storage_of(state).wants_commit()};
+  return {state.slot_out, points, std::move(mark), files_->used_bytes(path()), storage_of(state).wants_commit(), state.log_time};
 }
 
 void state_directory::record_damage(const std::string& text) const {

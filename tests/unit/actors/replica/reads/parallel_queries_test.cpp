@@ -12,11 +12,13 @@ namespace synod::parallel_queries_test {
 using namespace synod::test;
 
 machine_attempt* latest_attempt = nullptr;
+int64_t latest_time = 0;
 
 /// `GET KEY` returns the key. The key "large" exceeds the limit for replies.
 struct database : empty_database {
   void query(arguments command, reply result, const context& at) const override {
     latest_attempt = at.attempt;
+    latest_time = at.now + at.idle_ms;
     result.bulk(command[1] == "large" ? std::string(reply_limit_bytes + 1, 'x') : command[1]);
   }
   std::unique_ptr<state_machine> open_reader(std::chrono::milliseconds) const override { return std::make_unique<database>(); }
@@ -36,9 +38,9 @@ struct fixture : actor_world {
     rounds.hold({.content = query_of(number, commands), .from = from.ptr(), .stream = stream});
     park_next(from);
   }
-  void launch() {
+  void launch(const stored_commit& latest = {.slot_out = 1}, parallel_queries::time_point now = {}) {
     REQUIRE(subject.is_due(false));
-    subject.open_next({});
+    subject.open_next(latest, now);
     subject.launch_opened();
     subject.launch_opened();
   }
@@ -192,6 +194,22 @@ TEST_CASE_FIXTURE(fixture, "a query needs the state at which it was parked, and 
   launch();
   CHECK(subject.needed_slot_out() == 5);
   finish[0]();
+}
+
+TEST_CASE_FIXTURE(fixture, "a query that has waited gets a time at which its commit was the latest state") {
+  auto time_with = [this](const stored_commit& latest) {
+    state_of(state).slot_out = 1;
+    park(client, 1, {{"GET", "a"}}); // at 1100
+    state_of(state).slot_out = 5;
+    launch(latest, parallel_queries::time_point{std::chrono::milliseconds{900}});
+    finish[0]();
+    return latest_time;
+  };
+  state_of(state).log_time = 1500;
+  state.read_present = [] { return 2000; };
+  CHECK(time_with({.slot_out = 1, .log_time = 1000}) == 1100);
+  CHECK(time_with({.slot_out = 4, .log_time = 1300}) == 1300);
+  CHECK(time_with({.slot_out = 5, .log_time = 1500}) == 2000);
 }
 
 TEST_CASE_FIXTURE(fixture, "a query that takes the place of a dropped one needs the latest state") {
