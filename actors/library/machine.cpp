@@ -66,7 +66,7 @@ std::string with_functions(std::string_view types, const std::vector<registered_
                                   without_separators(*value) + (first.version > 1 ? from : ""), name});
     else // A later version may replace a function.
       extended.entries.push_back(
-        {std::string{layout::functions_path} + "/" + name + from, first.version, "function", name + from});
+        {fmt::format("{}/{}{}", layout::functions_path, name, from), first.version, "function", name + from});
   }
   return extended.text();
 }

@@ -21,9 +21,11 @@ template <class Ask>
 auto ask_each(const std::vector<cluster>& groups, Ask ask) {
   using result = std::invoke_result_t<Ask&, const cluster&>;
   std::vector<std::future<result>> calls;
+  calls.reserve(groups.size());
   for (auto& group : groups)
     calls.push_back(std::async(std::launch::async | std::launch::deferred, ask, std::cref(group)));
   std::vector<result> all;
+  all.reserve(calls.size());
   for (auto& call : calls)
     all.push_back(call.get());
   return all;

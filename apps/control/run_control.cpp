@@ -65,7 +65,10 @@ int show_status(const synod::cluster& file, const std::string& only, bool json, 
       details += fmt::format("\nThis advice concerns only group {0}. Its data directories are the subdirectories {0}, and its "
                              "commands need --group={0}. Leave the other groups as they are.\n",
                              *number);
-    text += summary ? title + *summary + "\n" : title.empty() ? details : title + (only.empty() ? "" : "\n") + details + "\n";
+    if (summary)
+      text += fmt::format("{}{}\n", title, *summary);
+    else
+      text += title.empty() ? details : fmt::format("{}{}{}\n", title, only.empty() ? "" : "\n", details);
   }
   text += summaries.shared_problems;
   if (auto lost = synod::has_groups(file) && only.empty() ? describe_lost_groups(answers) : std::nullopt)
@@ -174,6 +177,7 @@ int restore_groups(const synod::registry& known, const synod::cluster& file, con
     by_node[synod::group_of(file, group).bootstrap_node().name].push_back(group);
   auto own = node.empty() && by_node.size() == 1 ? by_node.extract(by_node.begin()) : by_node.extract(node);
   std::vector<std::string> others;
+  others.reserve(by_node.size());
   for (auto& [name, groups] : by_node)
     others.push_back(fmt::format("with --node={} on that node's host, for the groups {}", name, fmt::join(groups, ", ")));
   if (!own)

@@ -192,6 +192,7 @@ void run_sql_file(const fs::path& source, const fs::path& target, const database
 void check_triggers_of(const std::string& table, const connection& trial, statements& commands) {
   auto columns = writable_columns(trial, table);
   std::vector<std::string> assignments;
+  assignments.reserve(columns.size());
   for (auto& name : columns)
     assignments.push_back(name + " = NULL");
   for (auto& sql : {fmt::format("INSERT INTO {}({}) SELECT NULL WHERE 0", quote(table), columns.at(0)),

@@ -23,6 +23,7 @@ namespace {
 /// first exception.
 void for_each_group(const std::vector<unsigned>& groups, const std::function<void(unsigned)>& work) {
   std::vector<std::future<void>> calls;
+  calls.reserve(groups.size());
   auto policy = groups.size() > 1 ? std::launch::async | std::launch::deferred : std::launch::deferred;
   for (auto group : groups) // Without further threads, `wait` does the work.
     calls.push_back(std::async(policy, work, group));
@@ -112,8 +113,8 @@ public:
     check_may_wait("node_groups::stop");
     stop_nodes();
     if (!is_singleton_thread())
-      for (auto watcher : watchers_) // Each thread needs its own copy.
-        watcher.wait();
+      for (auto& watcher : watchers_)
+        std::shared_future{watcher}.wait(); // Each thread needs its own copy.
   }
 
   /// Returns whether the node needs the group of other processes, and reaches none of its replicas.

@@ -20,6 +20,7 @@ void service_reports::note_status(unsigned group, const std::string& text) {
   for (auto& [number, state] : groups_)
     by_text[state.status.empty() ? "starting" : state.status].push_back(number);
   std::vector<std::string> parts;
+  parts.reserve(by_text.size());
   for (auto& [status, numbers] : by_text)
     parts.push_back(fmt::format("groups {}: {}", fmt::join(numbers, ", "), status));
   of_process_.report_status(parts.size() == 1 ? text : fmt::format("{}", fmt::join(parts, "; ")));

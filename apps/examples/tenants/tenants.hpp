@@ -20,8 +20,8 @@ struct delete_foreign {
 
 struct notebook : synod::sqlite::database {
   notebook()
-    : database{
-      {.functions = {{"group_of_key", [](std::string key, unsigned count) { return synod::group_of_key(key, count); }}}}} {}
+    : database{{.functions = {
+                  {"group_of_key", [](const std::string& key, unsigned count) { return synod::group_of_key(key, count); }}}}} {}
 
   void apply(const create_tables&) {
     execute(R"(CREATE TABLE IF NOT EXISTS notes(id INTEGER PRIMARY KEY, tenant TEXT NOT NULL, text TEXT NOT NULL) STRICT;

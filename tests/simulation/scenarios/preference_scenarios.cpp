@@ -72,7 +72,7 @@ void slow_node_rarely_tries(scripted_cluster& cluster) {
   cluster.wait_until("the preferred node leads", 12s, [&] { return preferred_leads(cluster); });
   cluster.host(preferred).disk_jobs.log_bytes_per_second = 400'000;
   cluster.context.net->uplink_of(preferred).bytes_per_second = 50'000;
-  unsigned terms = 0;
+  uint64_t terms = 0;
   for (auto end = cluster.now() + 11min; cluster.now() < end; cluster.wait(5s))
     if (preferred_leads(cluster)) {
       cluster.check(++terms <= 2, "the slow node pauses between its terms");

@@ -4,8 +4,6 @@
 #include "synod/actors/role/internal/message_types.hpp"
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
 
-#include <ranges>
-
 namespace synod::simulation {
 
 namespace relay_stories {
@@ -34,8 +32,10 @@ void slow_uplink(scripted_cluster& cluster, node place_in_ring) {
     for (auto end = cluster.now() + length; cluster.now() < end;) {
       cluster.expect(leader, set_command("large", 100'000), "OK", max_lag);
       auto have_performed = [&, chosen = cluster.context.checks->chosen()] {
-        auto has = [&](node at) { return at == slow || cluster.host(at).inspect().slot_out() > chosen; };
-        return std::ranges::all_of(std::views::iota(node{0}, node_count), has);
+        for (node at = 0; at < node_count; ++at)
+          if (at != slow && cluster.host(at).inspect().slot_out() <= chosen)
+            return false;
+        return true;
       };
       cluster.wait_until("the healthy replicas perform the write", max_lag, have_performed);
     }
