@@ -1,6 +1,6 @@
 // Fuzzes the acceptor, leader, replica and relay of one node with well-formed messages from members that send nonsense. Paxos
-// does not tolerate lies, so a role may stop with the name of a broken invariant. Any other stop, a memory error or a hang is a
-// finding.
+// does not tolerate lies, so a role may stop with the name of a broken invariant, or because a decided batch needs another
+// engine. Any other stop, a memory error or a hang is a finding.
 #include "harness.hpp"
 #include "test_environment.hpp"
 
@@ -147,7 +147,7 @@ public:
     return machine->make(option_values{machine->options}, 1);
   }
   void fatal(const std::string& why) override {
-    if (ended.empty() && !why.ends_with(broken_invariant)) {
+    if (ended.empty() && !why.ends_with(broken_invariant) && why.find("needs the engine") == why.npos) {
       std::cerr << "a role has stopped the process: " << why << std::endl;
       std::abort();
     }
