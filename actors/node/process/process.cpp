@@ -21,6 +21,11 @@ uint64_t max_open_files() {
   return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
 }
 
+/// Uses the system's clock, because the thread sanitizer of GCC 12 does not see a lock with a deadline of the steady one.
+std::unique_lock<std::timed_mutex> lock_within_a_second(std::timed_mutex& mutex) {
+  return {mutex, std::chrono::system_clock::now() + std::chrono::seconds{1}};
+}
+
 } // namespace
 
 process::process(const registry& known, std::shared_ptr<const cluster> config, options opts)
@@ -259,7 +264,7 @@ caf::strong_actor_ptr process::actor_of(const std::string& name) const {
 }
 
 void process::reload_credentials() {
-  std::unique_lock guard{mutex_, std::chrono::seconds{1}};
+  auto guard = lock_within_a_second(mutex_);
   if (!guard || nodes_.empty()) // The node is a group that starts its roles, or that has left. Polling finds changed files too.
     return;
   nodes_.front()->log().info("reloading credentials: SIGHUP was received; a changed cluster file needs a restart");
@@ -311,7 +316,7 @@ void process::stop_alone(hosted_node& stopping) {
 }
 
 void process::announce_stop(std::chrono::milliseconds drain_time) {
-  std::unique_lock guard{mutex_, std::chrono::seconds{1}};
+  auto guard = lock_within_a_second(mutex_);
   if (!guard) // A node of synod-dev is starting or stopping. The caller must still be able to enforce its time limit.
     return;
   is_running_ = false;
