@@ -303,6 +303,11 @@ def test_bad_bytes_from_a_client_get_an_error_and_harm_no_other_client(cluster):
 
 
 def test_a_client_that_reads_no_replies_uses_bounded_memory(cluster):
+    # The address sanitizer would keep up to 256 MiB of freed memory, which would count here.
+    cluster.environment["a"] = {"ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=16"}
+    cluster.kill("a")
+    cluster.start("a")
+    cluster.wait_for_service()
     port, c = cluster.resp["a"], cluster.client("a")
     c("SET", "inline", "a b")
     c("SET", "large", "x" * 1000000)
