@@ -49,6 +49,9 @@ public:
   /// Returns whether the client's host has acknowledged all output, and has not reset the connection. A host resets it when the
   /// client closes with unread bytes. May cost a system call.
   virtual bool has_delivered(uint64_t id) const { return unsent_bytes(id) == 0; }
+  /// Returns whether the client has closed its sending side, or has reset the connection. Unlike `on_end`, this also works while
+  /// reading is paused. May cost a system call.
+  virtual bool has_ended(uint64_t /*id*/) const { return false; }
   /// Resets all connections that wait for `on_connect`, in the kernel or in a handshake. Returns the reason if the port cannot be
   /// opened again, or `nullopt`.
   [[nodiscard]] virtual std::optional<std::string> listen_again() = 0;

@@ -371,6 +371,11 @@ bool socket_server::has_delivered(uint64_t id) const {
   return acknowledged_on(socket).all && !is_reset(socket); // In this order, because a reset discards the unacknowledged bytes.
 }
 
+bool socket_server::has_ended(uint64_t id) const {
+  auto found = accepted_.find(id);
+  return found == accepted_.end() || has_peer_closed(descriptor_of(found->second->socket));
+}
+
 void socket_server::end_tls(accepted_socket& connection) {
   if (!connection.tls)
     return;

@@ -83,6 +83,7 @@ public:
   void send(uint64_t id, std::string& bytes) override;
   size_t unsent_bytes(uint64_t id) const override;
   bool has_delivered(uint64_t id) const override;
+  bool has_ended(uint64_t id) const override;
   std::optional<std::string> listen_again() override;
   void read(uint64_t id, bool on) override;
   void close(uint64_t id) override;

@@ -153,6 +153,11 @@ bool is_reset(int socket) {
   return ::poll(&errors, 1, 0) != 0;
 }
 
+bool has_peer_closed(int socket) {
+  pollfd end{socket, POLLRDHUP, 0};
+  return ::poll(&end, 1, 0) > 0;
+}
+
 void drop_unsent(int socket) {
   linger none{1, 0};
   ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &none, sizeof none);

@@ -54,6 +54,9 @@ acknowledged acknowledged_on(int socket);
 /// Returns whether the connection was reset or has timed out. Requires that this side has not ended its output.
 bool is_reset(int socket);
 
+/// Returns whether the peer has ended its output or has reset the connection, even if earlier bytes are unread.
+bool has_peer_closed(int socket);
+
 /// Makes a later close reset the connection and discard undelivered bytes.
 void drop_unsent(int socket);
 

@@ -246,6 +246,14 @@ def test_the_endless_queries_of_clients_that_have_closed_their_connections_stop(
     assert shop.replica("b")["parallel queries"] == 5
 
 
+def test_the_query_of_a_closed_connection_stops_although_later_commands_wait(shop):
+    for later in [("QUIT",)], [("TEXT", "SELECT '1'")] * 100:
+        client = shop.client("b", timeout=60)
+        client.send(("TEXT", ENDLESS_QUERY), *later)
+        client.sock.shutdown(socket.SHUT_WR)
+        assert "the client has closed" in str(client.read())
+
+
 @pytest.mark.alone
 @pytest.mark.parametrize("source", ["two clients", "a pipeline", "a gateway without a replica"])
 def test_without_readers_slow_queries_delay_only_their_own_node(serving, source):

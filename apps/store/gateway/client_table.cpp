@@ -8,6 +8,7 @@ namespace {
 
 constexpr size_t min_backlog_write_bytes = 64u << 10; // while a socket has unsent bytes, smaller output waits in the connection
 constexpr size_t large_reply_bytes = 64u << 10;
+constexpr size_t local_reply_bytes_per_turn = 64u << 10; // of one client
 constexpr size_t large_input_bytes = 128u << 10;
 constexpr std::chrono::seconds max_pause_of_reader{1};
 constexpr const char* not_performed =
@@ -29,6 +30,7 @@ bool client_table::has_space_for(const std::string& address) {
 void client_table::add(connection accepted) {
   auto id = accepted.client().id;
   ++counted_.connections;
+  accepted.allow_local_replies(local_reply_bytes_per_turn);
   clients_.emplace(id, std::move(accepted));
   if (shared_.access.users())
     sockets_.set_unauthenticated(id, true);
@@ -107,7 +109,9 @@ size_t client_table::close_now(selection which) {
 
 bool client_table::has_closed(uint64_t id) const {
   auto found = clients_.find(id);
-  return found == clients_.end() || found->second.state.has_ended_input();
+  if (found == clients_.end() || found->second.state.has_ended_input())
+    return true;
+  return !found->second.state.wants_input() && sockets_.has_ended(id);
 }
 
 bool client_table::has_unanswered() const {
@@ -177,6 +181,12 @@ void client_table::touch_listeners() {
       mark_dirty(client, id);
 }
 
+void client_table::touch_yielded() {
+  for (auto id : std::exchange(yielded_, {}))
+    if (auto* client = touch(id))
+      client->allow_local_replies(local_reply_bytes_per_turn);
+}
+
 bool client_table::collect_ready() {
   for (auto id : shared_.waiting.take_ready())
     touch(id);
@@ -214,6 +224,10 @@ void client_table::serve(uint64_t id) {
     count_unread(id, client);
   } while (client.state.resume());
   count_input(client);
+  if (client.state.has_used_local_replies())
+    yielded_.insert(id);
+  else
+    client.state.allow_local_replies(local_reply_bytes_per_turn);
   if (client.state.finished()) // `resume` has reached the end of the input.
     send_output(id, client.state);
   else

@@ -5,6 +5,7 @@
 #include "synod/apps/store/gateway/connection.hpp"
 #include "synod/apps/store/gateway/input_turns.hpp"
 
+#include <set>
 #include <unordered_map>
 
 namespace synod {
@@ -22,6 +23,7 @@ namespace synod {
 ///   budget is paused: the gateway stops reading from it. So a single client may have three eighths of the limit, and two clients
 ///   a quarter each. A client without unread replies is paused only after a large reply, and for a second at most. A paused
 ///   client that reads nothing for `unread_timeout` is disconnected.
+/// - A client *yields* until the next turn after 64 KiB of replies that the gateway writes itself, as for a pipeline of COMMAND.
 /// - Input that is not submitted counts towards `unread_limit_bytes` too. Above half of it, large input arrives in `input_turns`.
 ///   Above the full limit, the client with the most replies and input is disconnected. If it is that client's turn, those that
 ///   have stalled in an earlier turn go first.
@@ -69,6 +71,9 @@ public:
   connection* touch(uint64_t id);
   void touch_all();
   void touch_listeners();
+  /// Returns whether a client waits for `touch_yielded`. Call that in a later turn of the loop.
+  bool has_yielded() const { return !yielded_.empty(); }
+  void touch_yielded();
   /// Marks the waiters and subscribers that can continue. Returns whether any client is dirty.
   bool collect_ready();
   void serve_all();
@@ -146,6 +151,7 @@ private:
   limits limits_;
   std::unordered_map<uint64_t, client_entry> clients_;
   std::vector<uint64_t> dirty_;
+  std::set<uint64_t> yielded_;
   size_t admitted_ = 0;         // clients that count against `max_clients`
   size_t unread_bytes_ = 0;     // sum over all clients
   size_t held_input_bytes_ = 0; // likewise

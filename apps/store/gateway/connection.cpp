@@ -78,6 +78,7 @@ void connection::reply_with(auto write) {
     resp::clear_and_free(bytes);
     out.error("ERR the reply is larger than the limit of 60 MiB");
   }
+  local_bytes_left_ -= std::min(local_bytes_left_, bytes.size());
   if (!client_.is_muted())
     client_.is_subscribed() ? replies_.append(std::move(bytes)) : replies_.add(std::move(bytes));
 }
@@ -192,7 +193,7 @@ void connection::give_up(const char* error) {
 bool connection::is_congested() const {
   auto has_small_replies = !changes_.empty() || replies_.has_unconfirmed();
   auto has_too_many = has_small_replies ? replies_.size() >= reply_queue::max_pending : replies_.is_full();
-  return paused_ || has_too_many || waiting_bytes() >= waiting_limit_bytes;
+  return paused_ || has_used_local_replies() || has_too_many || waiting_bytes() >= waiting_limit_bytes;
 }
 
 bool connection::wants_input() const {

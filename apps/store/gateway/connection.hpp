@@ -87,6 +87,9 @@ public:
   /// While paused, no further command is started. Replies to those in flight are still written.
   void pause(bool on) { paused_ = on; }
   bool paused() const { return paused_; }
+  /// Allows so many bytes of replies that the gateway writes itself. Further commands then wait for the next call.
+  void allow_local_replies(size_t bytes) { local_bytes_left_ = bytes; }
+  bool has_used_local_replies() const { return local_bytes_left_ == 0; }
   /// Returns whether no further command can start before a `resume`.
   bool must_pause_input() const { return has_waiting_command() || is_congested(); }
   /// Returns whether the caller should read from the socket.
@@ -185,6 +188,7 @@ private:
   mode mode_;
   input input_ = input::open;
   bool paused_ = false;
+  size_t local_bytes_left_ = SIZE_MAX;
 
   resp::parser parser_;
   std::string backlog_; // input that arrived while a parsed command was waiting

@@ -93,7 +93,7 @@ gateway::behavior_type gateway::make_behavior() {
     [this](const message<schema::Notifications>& page) { on_notifications(page); },
     [this](const message<schema::RoleStatus>& status) { on_gateway_status(status); },
     [this](const message<schema::SessionOwners>& owners) { on_session_owners(owners); },
-    [this](wake_atom) { deliver_messages(); },
+    [this](wake_atom) { on_wake(); },
   };
 }
 
@@ -170,6 +170,8 @@ void gateway::on_turn_end() {
   if (clients_.collect_ready())
     now_ = clock().now();
   clients_.serve_all();
+  if (clients_.has_yielded())
+    wake_soon();
   flush();
   if (shutdown_)
     hand_over_if_idle();
@@ -355,7 +357,19 @@ void gateway::deliver_messages() {
   is_delivering_ = clients_.deliver_messages();
   mark_rare<"gateway: delivers messages in several turns">(is_delivering_);
   if (is_delivering_)
+    wake_soon();
+}
+
+void gateway::wake_soon() {
+  if (!std::exchange(is_waking_, true))
     delayed_send(this, std::chrono::microseconds{1}, wake_atom_v); // The sockets and other actors run first.
+}
+
+void gateway::on_wake() {
+  is_waking_ = false;
+  clients_.touch_yielded();
+  if (is_delivering_)
+    deliver_messages();
 }
 
 void gateway::report_subscribers() {
@@ -490,9 +504,10 @@ void gateway::on_health(const message<schema::Health>& health) {
 
 std::vector<uint32_t> gateway::closed_streams() const {
   std::vector<uint32_t> streams;
+  auto previous = own_connection; // A pipeline needs only one system call.
   for (auto id : session_.readers())
-    if (streams.size() < max_closed_streams && id != own_connection && clients_.has_closed(id)
-        && std::ranges::count(streams, static_cast<uint32_t>(id)) == 0)
+    if (std::exchange(previous, id) != id && streams.size() < max_closed_streams && id != own_connection
+        && clients_.has_closed(id) && std::ranges::count(streams, static_cast<uint32_t>(id)) == 0)
       streams.push_back(static_cast<uint32_t>(id));
   return streams;
 }

@@ -141,6 +141,8 @@ private:
   void request_notifications();
   void on_notifications(const message<schema::Notifications>& page);
   void deliver_messages();
+  void wake_soon();
+  void on_wake();
   void report_subscribers();
   void settle_receipts();
   void on_own_reply(uint64_t operation, std::optional<schema::Reply::Reader> reply);
@@ -227,6 +229,7 @@ private:
   node_actor node_;
   std::map<node_id, redis_gateway_actor> gateways_; // the connected ones of other nodes
   bool is_delivering_ = false;                      // a `wake_atom` will continue to deliver messages
+  bool is_waking_ = false;                          // a `wake_atom` is in flight
   bool was_master_ = false;
   uint64_t dropped_connections_ = 0;
   command_rate rate_;

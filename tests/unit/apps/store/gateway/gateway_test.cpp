@@ -231,6 +231,10 @@ TEST_CASE_FIXTURE(fixture, "local commands continue while the socket accepts the
   for (int i = 0; i < 5000; ++i)
     all += "ECHO " + std::string(900, 'x') + "\r\n";
   receive(5, all);
+  for (int turn = 0; turn < 80; ++turn) { // Each turn has 64 KiB. The first tick comes later.
+    in.pass(std::chrono::milliseconds{1});
+    clients->turn_end();
+  }
   CHECK(clients->take(5).size() > 5000 * 900);
 }
 

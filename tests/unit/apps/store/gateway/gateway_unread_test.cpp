@@ -173,4 +173,22 @@ TEST_CASE_FIXTURE(unread_fixture, "above the limit the client with the most unre
   CHECK(read_slowly(6, 40).size() == reply_bytes());
 }
 
+TEST_CASE_FIXTURE(unread_fixture, "a pipeline of large local replies takes several turns, and completes") {
+  clients->buffer_bytes = SIZE_MAX;
+  clients->connect(5);
+  receive(5, "COMMAND\r\n");
+  const auto one = clients->client_reads(5, SIZE_MAX).size();
+  std::string pipeline;
+  for (int i = 0; i < 100; ++i)
+    pipeline += "COMMAND\r\n";
+  receive(5, pipeline);
+  auto bytes = clients->client_reads(5, SIZE_MAX).size();
+  CHECK(bytes < (64u << 10) + one);
+  for (int turn = 0; turn < 100; ++turn) {
+    in.pass(std::chrono::milliseconds{1});
+    clients->turn_end();
+  }
+  CHECK(bytes + clients->client_reads(5, SIZE_MAX).size() == 100 * one);
+}
+
 } // namespace synod::gateway_unread_test
