@@ -182,9 +182,12 @@ void client_table::touch_listeners() {
 }
 
 void client_table::touch_yielded() {
-  for (auto id : std::exchange(yielded_, {}))
-    if (auto* client = touch(id))
+  constexpr int clients_per_turn = 8;
+  for (int i = 0; i < clients_per_turn && !yielded_.empty(); ++i, yielded_.pop_front())
+    if (auto* client = touch(yielded_.front())) {
       client->allow_local_replies(local_reply_bytes_per_turn);
+      clients_.at(yielded_.front()).has_yielded = false;
+    }
 }
 
 bool client_table::collect_ready() {
@@ -224,10 +227,10 @@ void client_table::serve(uint64_t id) {
     count_unread(id, client);
   } while (client.state.resume());
   count_input(client);
-  if (client.state.has_used_local_replies())
-    yielded_.insert(id);
-  else
+  if (!client.state.has_used_local_replies())
     client.state.allow_local_replies(local_reply_bytes_per_turn);
+  else if (!std::exchange(client.has_yielded, true))
+    yielded_.push_back(id);
   if (client.state.finished()) // `resume` has reached the end of the input.
     send_output(id, client.state);
   else

@@ -5,7 +5,7 @@
 #include "synod/apps/store/gateway/connection.hpp"
 #include "synod/apps/store/gateway/input_turns.hpp"
 
-#include <set>
+#include <deque>
 #include <unordered_map>
 
 namespace synod {
@@ -23,7 +23,8 @@ namespace synod {
 ///   budget is paused: the gateway stops reading from it. So a single client may have three eighths of the limit, and two clients
 ///   a quarter each. A client without unread replies is paused only after a large reply, and for a second at most. A paused
 ///   client that reads nothing for `unread_timeout` is disconnected.
-/// - A client *yields* until the next turn after 64 KiB of replies that the gateway writes itself, as for a pipeline of COMMAND.
+/// - A client *yields* after 64 KiB of replies that the gateway writes itself, as for a pipeline of COMMAND. Eight of these
+///   clients continue in each turn.
 /// - Input that is not submitted counts towards `unread_limit_bytes` too. Above half of it, large input arrives in `input_turns`.
 ///   Above the full limit, the client with the most replies and input is disconnected. If it is that client's turn, those that
 ///   have stalled in an earlier turn go first.
@@ -121,6 +122,7 @@ private:
     connection state;
     bool is_admitted = false;                // counted in admitted_
     bool dirty = false;                      // is in dirty_
+    bool has_yielded = false;                // is in yielded_
     bool ended = false;                      // to be closed at the end of the turn
     bool is_finishing = false;               // has all its replies, and waits for its end
     size_t unsent_bytes = 0;                 // at the socket, as of the last `count_unread`
@@ -151,7 +153,7 @@ private:
   limits limits_;
   std::unordered_map<uint64_t, client_entry> clients_;
   std::vector<uint64_t> dirty_;
-  std::set<uint64_t> yielded_;
+  std::deque<uint64_t> yielded_;
   size_t admitted_ = 0;         // clients that count against `max_clients`
   size_t unread_bytes_ = 0;     // sum over all clients
   size_t held_input_bytes_ = 0; // likewise

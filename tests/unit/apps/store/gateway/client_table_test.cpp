@@ -32,4 +32,24 @@ TEST_CASE("an idle client confirms its receipt, unless the gateway has stopped r
   }
 }
 
+TEST_CASE("eight of the clients that have yielded continue in each turn, in their order") {
+  test::test_services services;
+  test::test_sockets ports;
+  client_table subject{ports, services.shared, {10, 64 << 20, 1h, 0s, 1h}};
+  for (uint64_t id = 1; id <= 10; ++id) {
+    subject.add(connection{id, {"127.0.0.1:1", "127.0.0.1:2"}, {1 << 20}, {}, services, services.shared});
+    subject.receive(id, "*2\r\n$4\r\nECHO\r\n$65536\r\n" + std::string(65536, 'x') + "\r\nPING\r\n");
+  }
+  auto has_continued = [&](uint64_t id) { return ports.sent[id].ends_with("+PONG\r\n"); };
+  subject.serve_all();
+  subject.serve_all();
+  CHECK_FALSE(has_continued(1));
+  subject.touch_yielded();
+  subject.serve_all();
+  CHECK((has_continued(8) && !has_continued(9) && subject.has_yielded()));
+  subject.touch_yielded();
+  subject.serve_all();
+  CHECK((has_continued(10) && !subject.has_yielded()));
+}
+
 } // namespace synod::client_table_test
