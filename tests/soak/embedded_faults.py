@@ -284,9 +284,13 @@ class EmbeddedNemesis(Nemesis):
             return False
         return super().fits(kind, besides) or (bad > 0 and KillAll in both)
 
+    def draw(self):
+        """The beginning of a procedure may wait until the client is served."""
+        return sorted(super().draw(), key=lambda each: isinstance(each, KillClient))
+
     def in_order_of_ends(self, faults):
-        """A procedure may wait for a bad command, and a bad command for a node."""
-        return sorted(faults, key=lambda each: isinstance(each, BadCommand))
+        """A procedure may wait for the client or a bad command, and a bad command for a node."""
+        return sorted(faults, key=lambda each: (isinstance(each, BadCommand), not isinstance(each, KillClient)))
 
     def await_service(self, faults):
         seconds = self.clients.await_service(SERVICE_LIMIT)
