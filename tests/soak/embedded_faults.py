@@ -21,6 +21,14 @@ class EmbeddedFault(Fault):
         super().__init__(nemesis, nodes)
         self.rng, self.clients = nemesis.rng, nemesis.clients
 
+    def operate(self, *words):
+        """Runs synod-ctl. While another fault ends nodes, a command may fail, and the operator repeats it."""
+        deadline = time.monotonic() + FAILURE_LIMIT
+        while self.cluster.may_exit and time.monotonic() < deadline:
+            if self.cluster.ctl(*words).returncode == 0:
+                return
+        self.cluster.must(*words)
+
     def restart(self, node):
         self.cluster.must("ok-to-stop", "--wait", node)
         status = self.cluster.terminate(node, START_LIMIT)
@@ -126,8 +134,8 @@ class Move(EmbeddedFault):
         left = [each for each in cluster.groups[old] if each != self.group]
         if self.is_dead:
             cluster.place(**{old: left})
-        cluster.must(*cluster.select(self.group), "apply")
-        cluster.must(*cluster.select(self.group), "remove-node", old)
+        self.operate(*cluster.select(self.group), "apply")
+        self.operate(*cluster.select(self.group), "remove-node", old)
         if not self.is_dead and not left:
             wait_until(lambda: cluster.processes[old].poll() == 0, "the removed node %s exits with status 0" % old, START_LIMIT)
             cluster.kill(old)
