@@ -25,5 +25,5 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata: {{ $metadata }}
-spec: {{- replace "job=\"synod\"" (printf "job=%q" $job) . | nindent 2 }}
+spec: {{- replace "job=~\"synod.*\"" (printf "job=%q" $job) . | nindent 2 }}
 {{- end }}
