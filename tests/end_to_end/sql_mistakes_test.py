@@ -308,7 +308,10 @@ def test_another_option_is_refused_by_peers_and_logs_but_not_by_a_backup(serving
     cluster = serving(Ledger())
     cluster.sql("a", "CREATE TABLE child(parent REFERENCES parent); CREATE TABLE parent(id INTEGER PRIMARY KEY)")
     cluster.must("backup", cluster.dir + "/backup")
-    cluster.sql("a", "INSERT INTO parent VALUES(1)")
+    assert cluster.terminate("a") == 0
+    earlier_commit = shutil.copytree(cluster.data("a") + "/replica", cluster.dir + "/earlier")
+    cluster.start("a")
+    cluster.wait_for_service()
     cluster.environment["c"] = other = {"HAS_NO_FOREIGN_KEYS": "1"}
     cluster.kill("c")
     cluster.launch("c")
@@ -317,10 +320,13 @@ def test_another_option_is_refused_by_peers_and_logs_but_not_by_a_backup(serving
     shutil.rmtree(cluster.data("c"))
     cluster.launch("c")
     wait_until(lambda: cluster.logged("a", "refused a node: the option foreign_keys"), "the peers refuse the node", 60)
+    cluster.sql("a", "INSERT INTO parent VALUES(1)")
     cluster.kill(*"abc")
     cluster.write_config(cluster.config, "a")
     cluster.environment["a"] = other
     old = shutil.move(cluster.data("a"), cluster.dir + "/old")
+    shutil.rmtree(old + "/replica")  # After a commit of the INSERT, the restore would keep no log, and allow the option.
+    shutil.move(earlier_commit, old + "/replica")
     cluster.must("restore", old, cluster.data("a"))
     cluster.launch("a")
     assert cluster.processes["a"].wait(60) == 2
