@@ -152,6 +152,12 @@ def test_wrong_values_are_refused(values, reason):
     assert reason in shell("! helm template synod config/helm --set '%s' 2>&1" % values)
 
 
+@pytest.mark.parametrize("job", ['job="synod"', 'job=~"synod.*"'], ids=["1.0.0", "later"])
+def test_the_alerts_name_the_job_of_the_release(job):
+    rendered = shell("helm template one config/helm --namespace shop --set-literal 'monitoring.rules=expr: up{%s}'" % job)
+    assert 'up{job="shop/one"}' in rendered
+
+
 def test_no_write_is_lost_through_an_upgrade_deleted_pods_a_deleted_claim_and_a_backup(space):
     space.writer.start()
     space.follow("Installing")

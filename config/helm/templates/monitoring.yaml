@@ -25,5 +25,6 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata: {{ $metadata }}
-spec: {{- replace "job=~\"synod.*\"" (printf "job=%q" $job) . | nindent 2 }}
+{{- /* An upgrade keeps the rules of release 1.0.0, which name the job without a pattern. */}}
+spec: {{- . | replace "job=\"synod\"" (printf "job=%q" $job) | replace "job=~\"synod.*\"" (printf "job=%q" $job) | nindent 2 }}
 {{- end }}
