@@ -186,6 +186,7 @@ void client_table::touch_yielded() {
   for (int i = 0; i < clients_per_turn && !yielded_.empty(); ++i, yielded_.pop_front())
     if (auto* client = touch(yielded_.front())) {
       client->allow_local_replies(local_reply_bytes_per_turn);
+      client->note_use(shared_.now);
       clients_.at(yielded_.front()).has_yielded = false;
     }
 }
@@ -386,7 +387,7 @@ void client_table::close_inactive(time_point now) {
     count_unread(id, client);
     auto silence = now - client.state.client().used;
     auto idle = limits_.idle_timeout.count() > 0 && client.state.replies().empty() && !client.state.waits_for_session()
-                && !client.state.client().is_listening() && silence > limits_.idle_timeout;
+                && !client.has_yielded && !client.state.client().is_listening() && silence > limits_.idle_timeout;
     auto stuck =
       (client.unsent_bytes > 0 && client.state.paused() && silence >= limits_.unread_timeout) || has_vanished(id, client);
     if (stuck)

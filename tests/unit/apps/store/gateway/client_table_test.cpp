@@ -52,4 +52,23 @@ TEST_CASE("eight of the clients that have yielded continue in each turn, in thei
   CHECK((has_continued(10) && !subject.has_yielded()));
 }
 
+TEST_CASE("a client is not idle while its pipeline takes several turns") {
+  test::test_services services;
+  test::test_sockets ports;
+  client_table subject{ports, services.shared, {10, 64 << 20, 1h, 1s, 1h}};
+  subject.add(connection{1, {"127.0.0.1:1", "127.0.0.1:2"}, {1 << 20}, {}, services, services.shared});
+  subject.receive(1, "*2\r\n$4\r\nECHO\r\n$65536\r\n" + std::string(65536, 'x') + "\r\nPING\r\n");
+  subject.serve_all();
+  services.now += 2s;
+  subject.on_tick();
+  subject.touch_yielded();
+  subject.serve_all();
+  CHECK(ports.sent[1].ends_with("+PONG\r\n"));
+  subject.on_tick();
+  CHECK_FALSE(ports.closed.contains(1));
+  services.now += 2s;
+  subject.on_tick();
+  CHECK(ports.closed.contains(1));
+}
+
 } // namespace synod::client_table_test
