@@ -583,8 +583,9 @@ void connection::queue(const gateway_command& command, arguments args) {
   if (transaction_.queue(for_replicas(command, args, transaction_.database().value_or(client_.database)), command))
     return reply_with([](resp::writer out) { out.status("QUEUED"); });
   report_refused("the transaction exceeds a limit");
-  if (transaction_.has_too_many_infos())
-    return reply_error("ERR a transaction may contain INFO at most " + std::to_string(transaction::max_infos) + " times");
+  if (transaction_.has_too_many_reports())
+    return reply_error("ERR a transaction may contain INFO at most " + std::to_string(transaction::max_reports)
+                       + " times; COMMAND, CLIENT LIST and SLOWLOG GET count too");
   reply_error("ERR the transaction is larger than the limit of " + std::to_string(transaction_.limit_bytes())
               + " bytes (command-limit)");
 }

@@ -1,13 +1,22 @@
 #include "synod/apps/store/gateway/transaction.hpp"
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
-#include "synod/apps/store/gateway/local_commands.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace synod {
 
 using resp::clear_and_free;
+
+namespace {
+
+bool is_report(const gateway_command& command) {
+  static constexpr std::string_view reports[] = {"info", "command", "command|info", "client|list", "slowlog|get"};
+  return command.how != gateway_command::kind::machine && std::ranges::count(reports, command.spec.name) > 0;
+}
+
+} // namespace
 
 size_t counted_bytes(arguments list) {
   size_t bytes = 0;
@@ -22,9 +31,9 @@ bool transaction::begin() {
 
 bool transaction::queue(arguments args, const gateway_command& command) {
   queued_bytes_ += counted_bytes(args);
-  if (command.answer == info_command)
-    ++infos_;
-  if (queued_bytes_ + watched_bytes_ > limit_bytes_ || has_too_many_infos()) {
+  if (is_report(command))
+    ++reports_;
+  if (queued_bytes_ + watched_bytes_ > limit_bytes_ || has_too_many_reports()) {
     failed_ = true;
     clear_and_free(queue_);
     return false;
@@ -36,7 +45,7 @@ bool transaction::queue(arguments args, const gateway_command& command) {
 void transaction::discard() {
   open_ = failed_ = false;
   clear_and_free(queue_);
-  queued_bytes_ = infos_ = 0;
+  queued_bytes_ = reports_ = 0;
   database_.reset();
   unwatch();
 }

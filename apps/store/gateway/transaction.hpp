@@ -18,14 +18,14 @@ size_t counted_bytes(arguments list);
 /// state machine and of the gateway's local commands.
 ///
 /// Bound: queued arguments and watched keys share `limit_bytes`; each counts as its size plus 32 bytes. After the limit was
-/// exceeded, EXEC performs nothing. The same holds for more than `max_infos` INFO commands, each of which takes the
-/// gateway far more time than another command.
+/// exceeded, EXEC performs nothing. The same holds for more than `max_reports` commands such as INFO, each of which takes
+/// the gateway far more time than another command.
 class transaction {
 public:
   /// A version that no key has. A failed WATCH records it, so that EXEC performs nothing.
   static constexpr uint64_t no_version = UINT64_MAX;
 
-  static constexpr size_t max_infos = 100;
+  static constexpr size_t max_reports = 100;
 
   struct queued {
     std::vector<std::string> args;
@@ -80,7 +80,7 @@ public:
   void end_execution();
 
   size_t limit_bytes() const { return limit_bytes_; }
-  bool has_too_many_infos() const { return infos_ > max_infos; }
+  bool has_too_many_reports() const { return reports_ > max_reports; }
   size_t queued_bytes() const { return queued_bytes_; }
   size_t watched_bytes() const { return watched_bytes_; }
   /// Returns an estimate of the memory for the queued commands and the watched keys.
@@ -98,7 +98,7 @@ private:
   bool failed_ = false;
   std::vector<queued> queue_;
   size_t queued_bytes_ = 0;
-  size_t infos_ = 0;
+  size_t reports_ = 0;
   std::optional<size_t> database_;
   std::map<std::string, uint64_t, std::less<>> watched_;
   size_t watched_bytes_ = 0;

@@ -53,13 +53,15 @@ TEST_CASE_FIXTURE(fixture, "CONFIG GET works in a transaction") {
   CHECK(out() == std::string{"*1\r\n"} + both_settings);
 }
 
-TEST_CASE("a transaction has a limited number of INFO commands") {
+TEST_CASE("a transaction has a limited number of commands such as INFO") {
   test::test_services services;
-  transaction subject{1u << 20};
-  std::vector<std::string_view> info{"INFO"};
-  for (size_t i = 0; i <= transaction::max_infos; ++i)
-    CHECK(subject.queue(info, *services.profile.commands.find("info")) == (i < transaction::max_infos));
-  CHECK(subject.failed());
+  for (std::string_view name : {"info", "command", "command|info", "client|list", "slowlog|get"}) {
+    transaction subject{1u << 20};
+    std::vector args{name};
+    for (size_t i = 0; i <= transaction::max_reports; ++i)
+      CHECK(subject.queue(args, *services.profile.commands.find(name)) == (i < transaction::max_reports));
+    CHECK(subject.failed());
+  }
 }
 
 TEST_CASE_FIXTURE(fixture, "only CONFIG SET maxmemory reaches the log") {
