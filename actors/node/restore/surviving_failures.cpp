@@ -1,6 +1,7 @@
 #include "synod/actors/node/restore/surviving_failures.hpp"
 
 #include "synod/actors/replica/failures/frontier_files.hpp"
+#include "synod/messages/batch.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 #include <algorithm>
