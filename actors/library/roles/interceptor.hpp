@@ -56,6 +56,9 @@ std::string to_string(paxos_message::kind what);
 /// Returns a line such as "p2a: from=1 to=2 ballot=<1,1.1> slots=7 bytes=120", with the ids of nodes.
 std::string to_string(const paxos_message& message);
 
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Woverloaded-virtual"
+
 /// \cond
 /// Makes a handler with this parameter an error. Without `override`, it would compile, and would never be called.
 class interceptor_handlers_take_the_message_by_value {
@@ -67,9 +70,6 @@ protected:
   virtual ~interceptor_handlers_take_the_message_by_value() = default;
 };
 /// \endcond
-
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Woverloaded-virtual"
 
 /// The functions that an `interceptor` has in addition to those of a role.
 ///
