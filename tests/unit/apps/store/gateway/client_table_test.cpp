@@ -9,11 +9,12 @@ namespace synod::client_table_test {
 
 using namespace std::chrono_literals;
 
+struct lingering_sockets : test::test_sockets {
+  void finish(uint64_t) override {}
+  void close(uint64_t id) override { closed.insert(id); }
+};
+
 TEST_CASE("an idle client confirms its receipt, unless the gateway has stopped reading from it") {
-  struct lingering_sockets : test::test_sockets {
-    void finish(uint64_t) override {}
-    void close(uint64_t id) override { closed.insert(id); }
-  };
   for (auto is_dismissed : {false, true}) {
     test::test_services services;
     lingering_sockets ports;
@@ -54,7 +55,7 @@ TEST_CASE("eight of the clients that have yielded continue in each turn, in thei
 
 TEST_CASE("a client is not idle while its pipeline takes several turns") {
   test::test_services services;
-  test::test_sockets ports;
+  lingering_sockets ports;
   client_table subject{ports, services.shared, {10, 64 << 20, 1h, 1s, 1h}};
   subject.add(connection{1, {"127.0.0.1:1", "127.0.0.1:2"}, {1 << 20}, {}, services, services.shared});
   subject.receive(1, "*2\r\n$4\r\nECHO\r\n$65536\r\n" + std::string(65536, 'x') + "\r\nPING\r\n");
