@@ -26,9 +26,9 @@ target_compile_definitions(unit-tests PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 synod_unoptimized(unit-tests)
 synod_link_first(unit-tests ${simulator_libraries})
 set(timeout 900)
-if(CMAKE_CROSSCOMPILING_EMULATOR) # QEMU is slow, and does not pass on the counters of TCP_INFO.
+if(CMAKE_CROSSCOMPILING_EMULATOR) # QEMU is slow, does not pass on the counters of TCP_INFO, and ignores MADV_DONTFORK.
   set(timeout 3600)
-  set(not_emulated "--test-case-exclude=a host that acknowledges nothing*,only bytes that reached the peer*")
+  set(not_emulated "--test-case-exclude=a host that acknowledges nothing*,only bytes that reached the peer*,a forked child cannot change a page")
 endif()
 # Five parts that can run in parallel.
 add_test(NAME unit-node COMMAND unit-tests --source-file=*/node/*,*/transport/* ${not_emulated})
