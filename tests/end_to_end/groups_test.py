@@ -239,7 +239,12 @@ def test_init_refuses_after_a_split_that_has_restored_only_some_groups(start):
     early = subprocess.Popen([os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "init"], stderr=subprocess.PIPE)
     assert b"waiting up to" in early.stderr.readline()
     start(cluster)
-    assert b"these groups are empty or unreachable: 3." in early.communicate(timeout=90)[1] and early.returncode == 1
+    # This init refuses as soon as one restored group runs, so it may also name groups that are still starting.
+    assert b"these groups are empty or unreachable: " in early.communicate(timeout=90)[1] and early.returncode == 1
+    only_last = "these groups are empty or unreachable: 3."
+    wait_until(lambda: only_last in cluster.ctl("status").stdout, "the restored groups run")
+    late = cluster.ctl("init")
+    assert only_last in late.stderr and late.returncode == 1
     assert "Do not run init" in cluster.ctl("status").stdout
     cluster.kill("a")
     assert "nothing was restored, because of group 0" in cluster.ctl("restore", backup, cluster.data("a")).stderr
