@@ -16,13 +16,20 @@ end_to_end() { # PRESET [OPTION of pytest ...]
 # With a tenth of a CPU, the nodes of these cases would pause for over a second, and rightly disconnect their clients.
 run_alone() { end_to_end "$1" --numprocesses=0 -m "alone${2:+ and $2}" tests/end_to_end; } # PRESET [MARKER]
 
-# Runs a command that computes while the cases of pytest wait. Prints its output afterwards.
-overlap() { # PRESET MARKERS COMMAND ...
+# Beside the other cases, the many recoveries of the soak test would exceed its time limit.
+run_with_soak_last() { # MARKERS
+  local status=0
+  end_to_end release -m "$1" tests/end_to_end || status=1
+  end_to_end release -m "$1" tests/soak && return $status
+}
+
+# Runs a command that computes while the function CASES waits for real processes. Prints the command's output afterwards.
+overlap() { # PRESET CASES COMMAND ...
   local log="build/$1/overlap.log" status=0
   # A background job would ignore Ctrl-C.
   (trap - INT && renice -n 5 -p $BASHPID >/dev/null; "${@:3}") >"$log" 2>&1 &
   local computing=$!
-  end_to_end "$1" -m "$2" tests/soak tests/end_to_end || status=1
+  "$2" || status=1
   tail --lines=+1 --follow --pid=$computing "$log"
   wait $computing && return $status
 }
@@ -37,12 +44,14 @@ enter_npm_directory() { # DIRECTORY [DEBIAN_PACKAGE ...]
     && cp "tests/$1/package.json" "build/$1" && cd "build/$1" && npm install --no-audit --no-fund
 }
 
+default_cases() { end_to_end release -m main_use tests/soak tests/end_to_end; }
+
 default_ctest() {
   build release unit-tests fixtures regression-sim global-nodes sql-sim && run_ctest release --label-exclude 'extended|installed|coverage-marks'
 }
 
 stage_default() {
-  build release synod-{node,dev,ctl,bench,sim} counter scheduler submit hiredis-client orders-node sql-node && overlap release main_use default_ctest
+  build release synod-{node,dev,ctl,bench,sim} counter scheduler submit hiredis-client orders-node sql-node && overlap release default_cases default_ctest
 }
 
 stage_lint() { (enter_npm_directory lint black pyflakes3 shellcheck) && tests/lint/check; }
@@ -51,10 +60,12 @@ stage_manual() { tests/end_to_end/manual; }
 
 stage_coverage-marks() { build release regression-sim unit-tests && run_ctest release --label-regex coverage-marks --verbose; }
 
+extended_cases() { run_with_soak_last 'not main_use and not alone'; }
+
 stage_extended() {
   build release && tests/tools/unpack-servers || return
   local status=0
-  overlap release 'not main_use and not alone' run_ctest release --label-regex extended --verbose || status=1
+  overlap release extended_cases run_ctest release --label-regex extended --verbose || status=1
   run_alone release && return $status
 }
 
@@ -191,7 +202,7 @@ stage_source-mutants() {
 
 flaky_round() {
   local status=0
-  end_to_end release -m 'not alone' tests/soak tests/end_to_end || status=1
+  run_with_soak_last 'not alone' || status=1
   run_alone release && return $status
 }
 
