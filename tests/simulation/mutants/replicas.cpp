@@ -184,9 +184,14 @@ struct snapshots_within_batches {
   }
 };
 
-/// Starts without the version of its snapshot, so that it may propose the version for a new cluster.
+/// Starts without the version of its snapshot, so that it treats the next batch as the first of a new cluster.
 void forgets_the_version(replicated_state& state, const replica::options&) {
   state.version = {};
+}
+
+void assumes_the_newest_version(replicated_state& state, const replica::options&) {
+  if (state.version.is_set())
+    state.version = state.newest_version();
 }
 
 struct ignores_formats {
@@ -490,8 +495,10 @@ std::vector<mutant> wrong_replicas() {
      starts_from_older_snapshot, "lost-disk"},
     {"writes-with-one-copy", "a restored replica accepts writes before a second acceptor has joined", "scenario",
      filtered<writes_with_one_copy>, nullptr, nullptr, "restored-node-waits-for-acceptor"},
-    {"forgets-version", "a replica forgets the version in use on restart", "scenario", at_start<forgets_the_version>, nullptr,
+    {"forgets-version", "a replica forgets the version in use on restart", "store", at_start<forgets_the_version>, nullptr,
      nullptr, "all-nodes-go-back"},
+    {"assumes-newest-version", "a replica uses its program's newest version after a restart", "scenario",
+     at_start<assumes_the_newest_version>, nullptr, nullptr, "all-nodes-go-back"},
     {"store-limit-from-file", "a replica takes the store's limit from a changed cluster file", "scenario", takes_limit_from_file,
      nullptr, nullptr, "store-limit-is-replicated"},
     {"forgets-store-limit", "a replica forgets CONFIG SET when it restores a snapshot", "scenario",
