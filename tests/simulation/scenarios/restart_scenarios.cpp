@@ -193,6 +193,8 @@ void new_member_needs_snapshots(scripted_cluster& cluster) {
     cluster.kill(at);
   for (auto at : {a, c})
     cluster.start(at);
+  // A gateway that needs over 2 s for its session rightly disconnects the clients that came earlier.
+  cluster.wait_until("a is ready", 3s, [&] { return cluster.readiness(a, true) == "ok"; });
   cluster.expect(a, "INCR n", "1");
 }
 
