@@ -16,7 +16,7 @@ end_to_end() { # PRESET [OPTION of pytest ...]
 # With a tenth of a CPU, the nodes of these cases would pause for over a second, and rightly disconnect their clients.
 run_alone() { end_to_end "$1" --numprocesses=0 -m "alone${2:+ and $2}" tests/end_to_end; } # PRESET [MARKER]
 
-# Beside the other cases, the many recoveries of the soak test would exceed its time limit.
+# The soak test would exceed its time limit if its many recoveries shared the CPUs with the other cases.
 run_with_soak_last() { # MARKERS
   local status=0
   end_to_end release -m "$1" tests/end_to_end || status=1
