@@ -542,7 +542,9 @@ void simulated_host::stop(stop_mode how) {
     last_members_ = std::exchange(node_, nullptr)->members();
   if (!runs_copy)
     context_.checks->on_stop(index_);
-  context_.net->on_stop(index_, how == stop_mode::power);
+  context_.net->on_stop(index_, how == stop_mode::clean   ? network::closing::orderly
+                                : how == stop_mode::power ? network::closing::silent
+                                                          : network::closing::abrupt);
   context_.connections->on_stop(index_, how == stop_mode::power);
   for (auto& role : roles_)
     time.as(*role.on, [&] {

@@ -198,7 +198,7 @@ void network::close(connection& conn, int side) {
   });
 }
 
-void network::on_stop(uint32_t index, bool silently) {
+void network::on_stop(uint32_t index, closing how) {
   disconnect(own_[index], 0);
   for (auto& connection : connections_)
     for (auto side : {0, 1})
@@ -206,10 +206,12 @@ void network::on_stop(uint32_t index, bool silently) {
         disconnect(connection, side);
         auto& back = between(index, connection.ends[1 - side]);
         // If the host is still up and the link works, its kernel closes the connection promptly.
-        auto is_notified = !silently && back.cuts == 0;
-        disconnect_later(connection, 1 - side,
-                         is_notified ? back.latency + random_.between(duration{0}, milliseconds{20})
-                                     : random_.between(min_silence, max_silence));
+        auto is_notified = how != closing::silent && back.cuts == 0;
+        auto delay =
+          is_notified ? back.latency + random_.between(duration{0}, milliseconds{20}) : random_.between(min_silence, max_silence);
+        if (how == closing::orderly)
+          delay = std::max(delay, back.last_arrival - timeline_.now() + duration{1});
+        disconnect_later(connection, 1 - side, delay);
       }
 }
 

@@ -121,8 +121,14 @@ public:
   static void close_of(const handle& actor);
   static bool is_gone(const handle& actor);
   static std::chrono::milliseconds silence_of(const handle& actor);
-  /// Disconnects a stopped process. With `silently`, its host is down too, so peers notice only by a timeout.
-  void on_stop(uint32_t index, bool silently);
+  /// How the peers of a stopped process lose their connections.
+  enum class closing {
+    orderly, ///< after the messages that have left the link's queue, unless they are reordered
+    abrupt,  ///< promptly, and possibly before the last messages
+    silent,  ///< by a timeout, because the host is down too
+  };
+  /// Disconnects a stopped process.
+  void on_stop(uint32_t index, closing how);
   /// Blocks one direction. Cuts nest: each needs its own call of `repair`. See `link::holds`.
   void cut(uint32_t from, uint32_t to, bool holds);
   void repair(uint32_t from, uint32_t to);
