@@ -91,6 +91,7 @@ scripted_cluster::node bootstrap_twin(scripted_cluster& cluster) {
   for (auto node : twins)
     cluster.start(node);
   cluster.wait_until("the twins bootstrap a cluster", 2s, [&] { return cluster.host(twins[0]).has_roles(); });
+  cluster.wait(1s); // A gateway without a session disconnects its clients if a rival replaces it as the first master.
   cluster.expect(twins[0], "SET key other", "OK");
   return twins[0];
 }
