@@ -200,28 +200,32 @@ void returned_node_has_all(scripted_cluster& cluster) {
   cluster.check(restore_from_returned(cluster, false) == 0, "the node needs no snapshot");
 }
 
+/// With rare seeds, one link comes up so late that the leader decides the missed slots again. The node then needs no snapshot.
 void returned_node_missed_election(scripted_cluster& cluster) {
-  cluster.check(restore_from_returned(cluster, true) == 1, "the node needs one snapshot");
+  cluster.check(restore_from_returned(cluster, true) <= 1, "the node needs at most one snapshot");
 }
 
-/// The node connects during phase 2 of a slot. The decision is faster than the node's answer to a reminder.
+/// The node connects during phase 2 of a slot. The decision is faster than the node's answer to a reminder. The node keeps
+/// running and misses no other slot, because a replica that catches up would pass the value to its acceptor.
 void node_returns_before_decision(scripted_cluster& cluster) {
-  constexpr node absent = 0, leader = 1, other = 2;
-  cluster.start_election(leader);
-  cluster.wait(1s);
-  cluster.set_latency(leader, other, 15ms);
-  for (auto peer : {leader, other})
-    cluster.set_latency(absent, peer, 20ms);
-  cluster.kill(absent);
-  cluster.wait(100ms);
-  cluster.start(absent);
-  cluster.wait(175ms); // The node connects after 190 ms.
-  for (auto* count : {"1", "2"}) {
-    cluster.expect(leader, "INCR n", count);
-    cluster.expect(absent, "GET n", count);
-  }
+  auto [leader, absent, other] = cluster.nodes();
+  auto is_connected = [&, at = leader] { return cluster.problems(at).find("not connected") == std::string::npos; };
+  auto await_link = [&](bool is_up) { // `wait_until` cannot ask for a status, because the request itself waits.
+    for (auto end = cluster.now() + 1s; is_connected() != is_up; cluster.wait(1ms))
+      cluster.check(cluster.now() < end, is_up ? "the node returns" : "the leader loses the node");
+  };
+  cluster.set_latency(leader, absent, 10ms);
+  cluster.reset_connection(leader, absent);
+  await_link(false);
+  cluster.cut(leader, other, true);
+  auto write = cluster.send(leader, "INCR n");
+  cluster.wait_until_sent(leader, "p2a");
+  await_link(true);
+  cluster.repair(leader, other);
+  cluster.check(cluster.reply_to(write) == "1" && cluster.elections() == 0, "the write succeeds without an election");
   cluster.wait(2s);
-  cluster.expect(cluster.start(cluster.restore({cluster.host(absent).disk().copy()}, false)), "GET n", "2");
+  cluster.expect(absent, "GET n", "1");
+  cluster.expect(cluster.start(cluster.restore({cluster.host(absent).disk().copy()}, false)), "GET n", "1");
 }
 
 // -- the logs after a leadership transfer -----------------------------------------
