@@ -8,6 +8,9 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
+#include <map>
+
 namespace {
 
 using namespace synod::simulation;
@@ -93,20 +96,53 @@ std::optional<std::string> find_lost_notes(const synod::state_machine&, std::spa
   return std::nullopt;
 }
 
-/// Reports each write to a database file, which with a WAL is a part of a checkpoint.
+sqlite3_io_methods original_methods;
+
+struct overwritten_page {
+  sqlite3_int64 offset;
+  std::string before;
+};
+std::map<sqlite3_file*, std::vector<overwritten_page>> unsynced_pages;
+
+int write_page(sqlite3_file* database, const void* bytes, int size, sqlite3_int64 offset) {
+  simulated_database::note_torn_files("database.sqlite-wal");
+  std::string before(static_cast<size_t>(size), '\0');
+  if (original_methods.xRead(database, before.data(), size, offset) == SQLITE_OK)
+    unsynced_pages[database].push_back({offset, std::move(before)});
+  return original_methods.xWrite(database, bytes, size, offset);
+}
+
+/// A disk may store the pages in any order. If only one is missing, the mark is often intact, and only some rows are wrong.
+void note_missing_page(sqlite3_file* database, const overwritten_page& page) {
+  auto size = static_cast<int>(page.before.size());
+  auto after = page.before;
+  if (original_methods.xRead(database, after.data(), size, page.offset) != SQLITE_OK) // The file has shrunk.
+    return;
+  original_methods.xWrite(database, page.before.data(), size, page.offset);
+  simulated_database::note_torn_files("database.sqlite-wal");
+  original_methods.xWrite(database, after.data(), size, page.offset);
+}
+
+int sync_pages(sqlite3_file* database, int flags) {
+  auto pages = std::exchange(unsynced_pages[database], {});
+  // Each report replaces the previous one. The first pages come last, because they hold the rows.
+  std::for_each(pages.rbegin(), pages.rend(), [&](auto& page) { note_missing_page(database, page); });
+  return original_methods.xSync(database, flags);
+}
+
+/// Reports the states that a crash can leave in a database file. With a WAL, only a checkpoint writes to that file.
 void watch_checkpoints() {
   static sqlite3_vfs *base = sqlite3_vfs_find(nullptr), watched = *base;
   watched.zName = "watched";
   watched.xOpen = [](sqlite3_vfs*, const char* path, sqlite3_file* file, int flags, int* granted) {
-    static sqlite3_io_methods original, watching;
+    static sqlite3_io_methods watching;
     auto code = base->xOpen(base, path, file, flags, granted);
     if (code != SQLITE_OK || (flags & SQLITE_OPEN_MAIN_DB) == 0)
       return code;
-    watching = original = *std::exchange(file->pMethods, &watching);
-    watching.xWrite = [](sqlite3_file* database, const void* bytes, int size, sqlite3_int64 offset) {
-      simulated_database::note_torn_files("database.sqlite-wal");
-      return original.xWrite(database, bytes, size, offset);
-    };
+    unsynced_pages.erase(file); // A closed file may have had this address.
+    watching = original_methods = *std::exchange(file->pMethods, &watching);
+    watching.xWrite = write_page;
+    watching.xSync = sync_pages;
     return code;
   };
   sqlite3_vfs_register(&watched, 1);
