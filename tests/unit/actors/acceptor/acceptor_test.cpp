@@ -162,6 +162,7 @@ TEST_CASE_FIXTURE(fixture, "a replica learns ballots, and values if it asks for 
     learn(replica, 1, with_values);
     auto [reply] = replica->take<message<schema::Learned>>();
     REQUIRE(reply->getAccepted().size() == 2);
+    CHECK(ballot_of(reply->getAccepted()[0].getBallot()) == low);
     CHECK(ballot_of(reply->getAccepted()[1].getBallot()) == high);
     CHECK(reply->getPvalues().size() == (with_values ? 2 : 0));
     CHECK(reply->getNextSlot() == 3); // The reply does not cover slots that may be accepted later.
