@@ -253,6 +253,9 @@ class faulty_store : public machine_wrapper {
 public:
   static inline std::function<bool()> fails_append;
   static inline bool fails_restore = false;
+  /// If set, machines that are created between the steps of this timeline never fail to restore. The checks create such a
+  /// machine for each new snapshot.
+  static inline const timeline* spares_checks_of = nullptr;
 
   using machine_wrapper::machine_wrapper;
 
@@ -263,7 +266,7 @@ public:
   }
 
   void restore(const chunk_reader& read, uint16_t version) override {
-    if (fails_restore)
+    if (fails_restore && !is_spared_)
       throw std::runtime_error{"the schema is unknown (simulated)"};
     machine_wrapper::restore(read, version);
   }
@@ -271,6 +274,7 @@ public:
   static state_machine_definition definition() {
     fails_append = {};
     fails_restore = false;
+    spares_checks_of = nullptr;
     auto store = *with_store().machine("key-value");
     store.name = "faulty";
     store.make = [make = store.make](auto& options, uint64_t seed) {
@@ -278,6 +282,9 @@ public:
     };
     return store;
   }
+
+private:
+  const bool is_spared_ = spares_checks_of && !spares_checks_of->current();
 };
 
 void apply_throws_on_one_host(scripted_cluster& cluster) {
@@ -326,6 +333,7 @@ void fetched_snapshot_is_refused(scripted_cluster& cluster) {
   cluster.cut(leader, lagging);
   cluster.cut(other, lagging);
   truncate_log(cluster, leader);
+  faulty_store::spares_checks_of = &cluster.context.time;
   faulty_store::fails_restore = true;
   cluster.repair(leader, lagging);
   cluster.repair(other, lagging);

@@ -220,6 +220,8 @@ void crash_during_load(scripted_cluster& cluster) {
   cluster.start(victim);
   auto is_loading = [&, at = victim] { return replica_of(cluster, at).is_loading(); };
   cluster.wait_until("the load starts", 15s, [&] { return has_file(".snapshot") && is_loading(); });
+  auto exports = snapshots_of(cluster, 3);
+  cluster.check(exports <= 2, "each of the two downloads needs at most one export");
   uint64_t operations = 0;
   for (;; ++operations) {
     host.disk().unplug_after(operations);
@@ -232,7 +234,7 @@ void crash_during_load(scripted_cluster& cluster) {
   host.disk().cancel_unplug();
   cluster.check(operations > 3, "the load has several steps");
   cluster.expect(victim, "total", "7");
-  cluster.check(snapshots_of(cluster, 3) == 1, "the fetched file has served all attempts");
+  cluster.check(snapshots_of(cluster, 3) == exports, "the fetched file has served all attempts");
 }
 
 // -- failures -----------------------------------------------------------------------
