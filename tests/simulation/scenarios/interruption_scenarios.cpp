@@ -187,7 +187,8 @@ void long_batch(scripted_cluster& cluster) {
   request->getCommands().setFirstCid(1);
   operations.write(request->getCommands().initOperations());
   send(request.finish());
-  await_failures(cluster, {0, 1, 2}, 100, 45s);
+  // For each failure, the three nodes may restart one after another, and need an election.
+  await_failures(cluster, {0, 1, 2}, 100, slot_failures::max_size * 4s);
   cluster.check(cluster.host(0).starts() == starts + slot_failures::max_size, "the later commands have cost no restart");
 }
 
