@@ -243,9 +243,10 @@ void resp_client::on_closed(uint64_t connection) {
   if (connection != connection_)
     return;
   auto since_faults = !final_operations_.empty() && context_.time.now() >= connected_since_;
-  auto* server = context_.hosts[gateways_[gateway_]]->inspect().find<gateway>();
+  auto& host = *context_.hosts[gateways_[gateway_]];
+  auto* server = host.inspect().find<gateway>();
   auto has_lost_session = server && server->dropped_connections() > 0; // All gateways have restarted since the faults.
-  if (closing_ && since_faults && !pending_.empty() && !has_lost_session)
+  if (closing_ && since_faults && !pending_.empty() && !has_lost_session && !host.has_left()) // A removed node exits by itself.
     context_.checks->fail("gateway",
                           fmt::format("the gateway closed the connection of {} with {} replies missing", name_, pending_.size()));
   disconnect();
