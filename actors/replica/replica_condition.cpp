@@ -11,9 +11,12 @@ replica_condition::replica_condition(milliseconds max_lag)
 void replica_condition::end_round(slot_number front, const facts& now) {
   if (!fronts_.empty() && fronts_.front() == 0) // The others may have advanced while this node was cut off.
     fronts_.clear();
+  auto is_in_one_task = std::exchange(task_, now.task) == now.task && now.task;
+  // A replica that catches up counts for the front as soon as it has reached this one, and would hide that others are ahead.
+  if (is_in_one_task && front > 0 && !fronts_.empty())
+    front = std::max(front, fronts_.front());
   remember(fronts_, front);
   remember(received_, now.received_below);
-  auto is_in_one_task = std::exchange(task_, now.task) == now.task && now.task;
   task_time_ = is_in_one_task ? task_time_ + timing::probe_interval : milliseconds{0};
   blocked_time_ = now.is_blocked ? blocked_time_ + timing::probe_interval : milliseconds{0};
   auto is_slow_query = now.is_in_query && task_time_ >= slow_query_time;

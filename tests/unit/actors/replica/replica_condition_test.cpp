@@ -42,6 +42,16 @@ TEST_CASE_FIXTURE(fixture, "a replica is behind from a lag of 3 s until its lag 
   CHECK(judge() == condition::WORKING);
 }
 
+TEST_CASE_FIXTURE(fixture, "a replica that does not advance keeps its lag when another one catches up with it") {
+  own.task = 7;
+  pass_rounds(4);
+  subject.end_round(own.slot_out, own);
+  CHECK(lag_ms() == 1000);
+  own.task.reset();
+  subject.end_round(own.slot_out, own);
+  CHECK(lag_ms() == 0);
+}
+
 TEST_CASE_FIXTURE(fixture, "a replica has no lag if no other one serves, and an unknown lag when they return ahead of it") {
   pass_rounds(20);
   subject.end_round(0, own);
