@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(synod VERSION 1.1.0 LANGUAGES C CXX
+project(synod VERSION 1.2.0 LANGUAGES C CXX
   DESCRIPTION "A replicated state machine: Paxos Made Moderately Complex as typed actors")
 include(CMakeDependentOption)
 include(GNUInstallDirs)
