@@ -19,7 +19,8 @@ def test_a_program_contains_neither_the_store_nor_lua(program):
 def test_the_development_cluster_counts_and_has_the_web_ui():
     web_ui = """python3 -c 'import urllib.request as r; print(r.urlopen("http://127.0.0.1:7100/").read())'"""
     output = run(ROOT, *blocks(EXAMPLE, "Building without the store"), web_ui)
-    assert "\n0\n5\n" in output and "Why Paxos?" in output
+    counts = [line for line in output.splitlines() if line.isdigit()]  # The banner of counter-dev may come between them.
+    assert counts == ["0", "5"] and "Why Paxos?" in output
 
 
 def test_three_nodes_keep_the_count_when_their_leader_is_killed(start):
