@@ -16,7 +16,7 @@ synod_sources(synod GROUP process COLD node/command_line node/config node/loggin
 synod_sources(synod GROUP members COLD node/actor node/links node/members node/health node/restore node/admin)
 synod_sources(synod GROUP io node/storage/local_*.cpp transport)
 synod_sources(synod GROUP setup COLD node role/cluster.cpp role/machine/key_groups.cpp role/options.cpp role/registry.cpp
-  role/user_table.cpp role/internal/layout.cpp role/internal/message_types.cpp role/internal/slot_description.cpp http)
+  role/user_table.cpp role/machine/layout.cpp role/hosting/message_types.cpp role/descriptions/slot_description.cpp http)
 synod_sources(synod GROUP acceptor role acceptor client)
 synod_sources(synod GROUP replica replica)
 synod_sources(synod GROUP leader leader)
@@ -38,10 +38,10 @@ synod_headers(synod node/process built_in.hpp)
 synod_headers(synod role cluster.hpp definition.hpp digest.hpp disk.hpp environment.hpp events.hpp leader_info.hpp
   machine_definition.hpp options.hpp paxos_event.hpp paxos_hooks.hpp progress.hpp registry.hpp remote_actors.hpp sockets.hpp
   timing.hpp user_table.hpp)
-synod_headers(synod role/diagnostics check_invariant.hpp log_throttle.hpp loop_activity.hpp never_destroyed.hpp retry_gate.hpp
-  simulator_hooks.hpp)
+synod_headers(synod role/diagnostics check_invariant.hpp log_throttle.hpp loop_activity.hpp never_destroyed.hpp simulator_hooks.hpp)
 synod_headers(synod role/flow backoff.hpp flow_control.hpp peers.hpp transfer_watch.hpp)
 synod_headers(synod role/hosting error_handlers.hpp pinned.hpp step_observer.hpp worker.hpp)
 synod_headers(synod role/machine command_table.hpp key_groups.hpp machine_attempt.hpp machine_context.hpp machine_storage.hpp
   machine_traits.hpp machine_wrapper.hpp reply.hpp snapshot_sink.hpp snapshot_source.hpp state_machine.hpp state_preview.hpp)
+synod_headers(synod role/running retry_gate.hpp)
 synod_headers(synod trees tree.hpp tree_builder.hpp tree_nodes.hpp)

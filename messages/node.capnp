@@ -44,7 +44,7 @@ struct Hello {
     description @0 :Text;    # name, arity and kind
     since @1 :UInt16;        # the version of the state machine that introduced the command
   }
-  layout @23 :Text;          # the types of the state machine (actors/role/internal/layout.hpp); may be empty
+  layout @23 :Text;          # the types of the state machine (actors/role/machine/layout.hpp); may be empty
   # A node also returns its Hello for `get_atom`. Only that reply has the following fields.
   standing @20 :Standing;    # unless running, the Hello has only the sender's description and its settings
   health @21 :Health;

@@ -1,7 +1,7 @@
 // The pvalues that an acceptor has accepted.
 #pragma once
 
-#include "synod/actors/role/internal/record.hpp"
+#include "synod/actors/role/records/record.hpp"
 #include "synod/messages/ballot.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // An acceptor's replies to `synod-ctl status` and `synod-ctl explain`.
 #include "synod/actors/acceptor/acceptor.hpp"
 
-#include "synod/actors/role/internal/slot_description.hpp"
+#include "synod/actors/role/descriptions/slot_description.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -4,7 +4,7 @@
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
-#include "synod/actors/role/internal/replica_lag.hpp"
+#include "synod/actors/role/replica_lag.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/reminder.hpp"
 

@@ -1,8 +1,8 @@
 // The leader's data for `synod-ctl explain`.
 #pragma once
 
-#include "synod/actors/role/internal/recent_slots.hpp"
-#include "synod/actors/role/internal/slot_description.hpp"
+#include "synod/actors/role/descriptions/recent_slots.hpp"
+#include "synod/actors/role/descriptions/slot_description.hpp"
 
 namespace synod {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/library/type_facts.hpp"
-#include "synod/actors/role/internal/layout.hpp"
+#include "synod/actors/role/machine/layout.hpp"
 
 namespace synod {
 

@@ -5,7 +5,7 @@
 #include "synod/actors/replica/log_clock.hpp"
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/events.hpp"
-#include "synod/actors/role/internal/first_engine.hpp"
+#include "synod/actors/role/machine/first_engine.hpp"
 
 #include <map>
 #include <utility>

@@ -1,7 +1,7 @@
 // The one measure of a replica's lag, and the condition that follows from it.
 #pragma once
 
-#include "synod/actors/role/internal/replica_lag.hpp"
+#include "synod/actors/role/replica_lag.hpp"
 #include "synod/messages/ballot.hpp"
 
 #include <deque>

@@ -2,12 +2,12 @@
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/diagnostics/retry_gate.hpp"
 #include "synod/actors/role/disk.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/machine/state_machine.hpp"
 #include "synod/actors/role/paxos_hooks.hpp"
 #include "synod/actors/role/progress.hpp"
+#include "synod/actors/role/running/retry_gate.hpp"
 #include "synod/actors/role/sockets.hpp"
 
 #include <caf/actor_clock.hpp>

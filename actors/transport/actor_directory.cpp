@@ -2,8 +2,8 @@
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
+#include "synod/actors/role/hosting/message_types.hpp"
 #include "synod/actors/role/hosting/pinned.hpp"
-#include "synod/actors/role/internal/message_types.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <spdlog/spdlog.h>

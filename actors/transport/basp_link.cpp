@@ -2,7 +2,7 @@
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/hosted_flag.hpp"
-#include "synod/actors/role/internal/message_types.hpp"
+#include "synod/actors/role/hosting/message_types.hpp"
 #include "synod/actors/transport/basp_codec.hpp"
 #include "synod/actors/transport/link_broker.hpp"
 #include "synod/actors/transport/message_writer.hpp"

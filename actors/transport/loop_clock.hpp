@@ -1,7 +1,7 @@
 // Timeouts and delayed messages of the actors of one loop.
 #pragma once
 
-#include "synod/actors/role/internal/freeze_detector.hpp"
+#include "synod/actors/role/hosting/freeze_detector.hpp"
 
 #include <caf/detail/simple_actor_clock.hpp>
 #include <caf/detail/unique_function.hpp>

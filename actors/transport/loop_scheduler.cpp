@@ -1,6 +1,6 @@
 #include "synod/actors/transport/loop_scheduler.hpp"
 
-#include "synod/actors/role/diagnostics/crash_report.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -14,7 +14,7 @@
 #include "synod/actors/node/storage/local_file.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/system_random.hpp"
+#include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/actors/transport/system_config.hpp"
 
 #include <nlohmann/json.hpp>

@@ -8,7 +8,7 @@
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,7 +1,7 @@
 #include "synod/apps/web_ui/status_json.hpp"
 
 #include "synod/actors/node/health/slot_history.hpp"
-#include "synod/actors/role/internal/message_description.hpp"
+#include "synod/actors/role/descriptions/message_description.hpp"
 #include "synod/messages/facts.hpp"
 #include "synod/messages/status.hpp"
 

@@ -196,7 +196,7 @@ def test_stopping_synod_dev_during_startup_produces_no_error():
 
 def append_torn_record(log):
     """Appends a record header without its content. Tearing the last record would destroy one that other nodes know to be durable."""
-    header = struct.Struct("<QQQII32x")  # actors/role/internal/record.hpp
+    header = struct.Struct("<QQQII32x")  # actors/role/records/record.hpp
     with open(log, "r+b") as f:
         content, offset, last = f.read(), 0, 0
         while header.unpack_from(content, offset)[1] == last + 1:

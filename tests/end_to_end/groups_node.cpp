@@ -6,7 +6,7 @@
 //   start IN-FLIGHT BYTES MILLISECONDS       starts writes of that size, whose `apply` takes that time
 //   stop                                     ends them, and compares each counter with its acknowledged writes
 //   add GROUP, crash GROUP, hang GROUP, owner GROUP, status
-#include "synod/actors/role/internal/system_random.hpp"
+#include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/synod.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,7 +1,7 @@
 #include "synod/actors/acceptor/log/log_scan.hpp"
 
-#include "synod/actors/role/internal/record_window.hpp"
-#include "synod/actors/role/internal/salvaged_file.hpp"
+#include "synod/actors/role/records/record_window.hpp"
+#include "synod/actors/role/records/salvaged_file.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,7 +1,7 @@
 #include "synod/actors/acceptor/log/log_segments.hpp"
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 
 #include <algorithm>
 

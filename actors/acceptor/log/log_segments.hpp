@@ -1,7 +1,7 @@
 // The files of the acceptor's log.
 #pragma once
 
-#include "synod/actors/role/internal/record.hpp"
+#include "synod/actors/role/records/record.hpp"
 #include "synod/messages/ballot.hpp"
 #include "synod/messages/log.capnp.h"
 

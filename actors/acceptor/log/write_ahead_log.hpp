@@ -12,7 +12,7 @@
 namespace synod {
 
 /// Makes an acceptor's records durable in the order of appending. The log consists of segments (log_segments.hpp) of records
-/// (role/internal/record.hpp), and is replayed and repaired at startup (log_recovery.hpp).
+/// (role/records/record.hpp), and is replayed and repaired at startup (log_recovery.hpp).
 ///
 /// Only `open` and `settle` do I/O. Otherwise the log returns disk work, and the caller reports its completion. At most one write
 /// is in flight. Records appended meanwhile share the next write and its sync (group commit). A write never crosses a segment

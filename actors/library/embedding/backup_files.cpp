@@ -5,7 +5,7 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/system_random.hpp"
+#include "synod/actors/role/hosting/system_random.hpp"
 
 namespace synod {
 

@@ -3,7 +3,7 @@
 #include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/library/embedding/local_directories.hpp"
 #include "synod/actors/node/config/groups.hpp"
-#include "synod/actors/role/diagnostics/crash_report.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
 
 #include <deque>
 

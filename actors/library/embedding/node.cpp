@@ -11,9 +11,9 @@
 #include "synod/actors/node/restore/surviving_databases.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/system_random.hpp"
+#include "synod/actors/role/hosting/system_random.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
 
 #include <iostream>
 

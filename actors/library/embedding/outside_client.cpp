@@ -4,7 +4,7 @@
 #include "synod/actors/library/embedding/replica_finder.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/system_random.hpp"
+#include "synod/actors/role/hosting/system_random.hpp"
 
 #include <unistd.h>
 

@@ -7,7 +7,7 @@
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
-#include "synod/actors/role/internal/layout.hpp"
+#include "synod/actors/role/machine/layout.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/actors/transport/remote_link.hpp"
 

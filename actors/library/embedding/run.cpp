@@ -18,8 +18,8 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
 #include "synod/actors/transport/socket_server.hpp"
 #include "synod/messages/versions.hpp"
 

@@ -1,7 +1,7 @@
 #include "synod/actors/library/roles/checkpointed_file.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 #include "synod/messages/node.capnp.h"
 
 #include <xxhash.h>

@@ -1,6 +1,6 @@
 #include "synod/actors/library/roles/interception.hpp"
 
-#include "synod/actors/role/internal/message_types.hpp"
+#include "synod/actors/role/hosting/message_types.hpp"
 #include "synod/actors/role/registry.hpp"
 
 namespace synod {

@@ -3,7 +3,7 @@
 #include "synod/actors/library/roles/role_port.hpp"
 #include "synod/actors/library/roles/singleton.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/message_types.hpp"
+#include "synod/actors/role/hosting/message_types.hpp"
 
 namespace synod {
 

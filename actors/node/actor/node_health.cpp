@@ -1,7 +1,7 @@
 #include "synod/actors/node/actor/node_health.hpp"
 
+#include "synod/actors/role/descriptions/message_description.hpp"
 #include "synod/actors/role/flow/peers.hpp"
-#include "synod/actors/role/internal/message_description.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -1,7 +1,7 @@
 #include "synod/actors/node/actor/node_links.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/replica_lag.hpp"
+#include "synod/actors/role/replica_lag.hpp"
 
 #include <spdlog/spdlog.h>
 

@@ -4,7 +4,7 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 
 #include <spdlog/spdlog.h>

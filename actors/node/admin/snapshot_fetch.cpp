@@ -3,7 +3,7 @@
 #include "synod/actors/node/admin/download.hpp"
 #include "synod/actors/node/health/node_report.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/system_random.hpp"
+#include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/messages/operations.hpp"
 #include "synod/messages/roles.hpp"
 

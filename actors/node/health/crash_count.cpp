@@ -1,6 +1,6 @@
 #include "synod/actors/node/health/crash_count.hpp"
 
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 #include "synod/messages/node.capnp.h"
 
 namespace synod {

@@ -3,8 +3,8 @@
 
 #include "synod/actors/node/health/link_watch.hpp"
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/internal/replica_lag.hpp"
 #include "synod/actors/role/leader_info.hpp"
+#include "synod/actors/role/replica_lag.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <chrono>

@@ -1,8 +1,8 @@
 #include "synod/actors/node/health/ok_to_stop.hpp"
 
 #include "synod/actors/acceptor/disk_latency.hpp"
-#include "synod/actors/role/internal/first_engine.hpp"
-#include "synod/actors/role/internal/replica_lag.hpp"
+#include "synod/actors/role/machine/first_engine.hpp"
+#include "synod/actors/role/replica_lag.hpp"
 #include "synod/messages/configuration.hpp"
 #include "synod/messages/facts.hpp"
 

@@ -1,6 +1,6 @@
 #include "synod/actors/node/health/slot_history.hpp"
 
-#include "synod/actors/role/internal/recent_slots.hpp"
+#include "synod/actors/role/descriptions/recent_slots.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

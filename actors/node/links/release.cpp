@@ -1,6 +1,6 @@
 #include "synod/actors/node/links/release.hpp"
 
-#include "synod/actors/role/internal/layout.hpp"
+#include "synod/actors/role/machine/layout.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

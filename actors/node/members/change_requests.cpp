@@ -1,7 +1,7 @@
 #include "synod/actors/node/members/change_requests.hpp"
 
 #include "synod/actors/node/members/change.hpp"
-#include "synod/actors/role/internal/replica_lag.hpp"
+#include "synod/actors/role/replica_lag.hpp"
 #include "synod/actors/transport/tcp.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -1,7 +1,7 @@
 // Ends a process whose operation takes too much time.
 #pragma once
 
-#include "synod/actors/role/diagnostics/crash_report.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
 
 #include <condition_variable>
 #include <memory>

@@ -1,8 +1,8 @@
 #include "synod/actors/node/process/process.hpp"
 
 #include "synod/actors/node/command_line/command_line.hpp"
-#include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
 
 #include <caf/all.hpp>
 #include <spdlog/spdlog.h>

@@ -5,9 +5,9 @@
 #include "synod/actors/node/storage/stored_commands.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
-#include "synod/actors/role/internal/system_random.hpp"
+#include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

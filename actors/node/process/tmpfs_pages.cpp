@@ -1,7 +1,7 @@
 #include "synod/actors/node/process/tmpfs_pages.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/system_random.hpp"
+#include "synod/actors/role/hosting/system_random.hpp"
 
 #include <kj/io.h>
 #include <spdlog/fmt/fmt.h>

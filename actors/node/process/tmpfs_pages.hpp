@@ -1,7 +1,7 @@
 // Keeps the pages of replicas in files that live in memory.
 #pragma once
 
-#include "synod/actors/role/diagnostics/operation_page.hpp"
+#include "synod/actors/role/running/operation_page.hpp"
 
 #include <filesystem>
 #include <vector>

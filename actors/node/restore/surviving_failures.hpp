@@ -3,7 +3,7 @@
 
 #include "synod/actors/node/restore/surviving_commands.hpp"
 #include "synod/actors/node/restore/surviving_nodes.hpp"
-#include "synod/actors/role/diagnostics/frontier_note.hpp"
+#include "synod/actors/role/running/frontier_note.hpp"
 #include "synod/messages/operations.hpp"
 
 #include <set>

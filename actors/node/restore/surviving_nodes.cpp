@@ -3,7 +3,7 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -7,8 +7,8 @@
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/replica/snapshots/state_directory.hpp"
+#include "synod/actors/role/descriptions/message_description.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/message_description.hpp"
 #include "synod/messages/operations.hpp"
 #include "synod/messages/reserved_commands.hpp"
 

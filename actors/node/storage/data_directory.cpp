@@ -6,7 +6,7 @@
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 #include "synod/messages/log.capnp.h"
 
 #include <spdlog/fmt/ranges.h>

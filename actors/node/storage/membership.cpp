@@ -2,7 +2,7 @@
 
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,6 +1,6 @@
 #include "synod/actors/node/storage/peer_identities.hpp"
 
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
 #include <xxhash.h>

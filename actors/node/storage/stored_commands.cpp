@@ -1,7 +1,7 @@
 #include "synod/actors/node/storage/stored_commands.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/layout.hpp"
+#include "synod/actors/role/machine/layout.hpp"
 
 #include <spdlog/fmt/fmt.h>
 #include <xxhash.h>

@@ -5,7 +5,7 @@
 #include "synod/actors/node/storage/peer_identities.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 #include "synod/messages/log.capnp.h"
 
 #include <spdlog/fmt/fmt.h>

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/comparison/comparison_service.hpp"
 
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 #include "synod/messages/facts.hpp"
 
 #include <spdlog/spdlog.h>

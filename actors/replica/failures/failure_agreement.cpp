@@ -1,6 +1,6 @@
 #include "synod/actors/replica/failures/failure_agreement.hpp"
 
-#include "synod/actors/role/diagnostics/operation_tracker.hpp"
+#include "synod/actors/role/running/operation_tracker.hpp"
 
 #include <algorithm>
 

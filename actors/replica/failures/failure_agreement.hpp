@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/replica/failures/promises.hpp"
-#include "synod/actors/role/diagnostics/frontier_note.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/running/frontier_note.hpp"
 #include "synod/messages/configuration.hpp"
 
 #include <chrono>

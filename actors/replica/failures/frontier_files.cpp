@@ -1,7 +1,7 @@
 #include "synod/actors/replica/failures/frontier_files.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 
 namespace synod {
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/replica/failures/promises.hpp"
-#include "synod/actors/role/diagnostics/operation_tracker.hpp"
 #include "synod/actors/role/disk.hpp"
+#include "synod/actors/role/running/operation_tracker.hpp"
 
 namespace synod {
 

@@ -1,7 +1,7 @@
 #include "synod/actors/replica/reads/parallel_queries.hpp"
 
 #include "synod/actors/replica/reads/query_sink.hpp"
-#include "synod/actors/role/internal/aligned_arguments.hpp"
+#include "synod/actors/role/machine/aligned_arguments.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 #include <algorithm>

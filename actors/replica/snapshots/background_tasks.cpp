@@ -1,8 +1,8 @@
 #include "synod/actors/replica/snapshots/background_tasks.hpp"
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
-#include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
 
 #include <deque>
 

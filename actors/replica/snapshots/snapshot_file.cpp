@@ -1,10 +1,10 @@
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
-#include "synod/actors/role/diagnostics/crash_report.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
-#include "synod/actors/role/internal/record_window.hpp"
+#include "synod/actors/role/records/record_window.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
 
 #include <array>
 #include <utility>

@@ -4,8 +4,8 @@
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/replica/snapshots/commit_schedule.hpp"
 #include "synod/actors/replica/state/execution.hpp"
-#include "synod/actors/role/internal/record.hpp"
 #include "synod/actors/role/progress.hpp"
+#include "synod/actors/role/records/record.hpp"
 #include "synod/messages/snapshot.capnp.h"
 
 #include <filesystem>
@@ -32,7 +32,7 @@ struct snapshot_info {
   bool operator==(const snapshot_info&) const = default;
 };
 
-/// A snapshot is a file `SLOT.snapshot`, where SLOT is its zero-padded slot_out. Its records (role/internal/record.hpp) are a
+/// A snapshot is a file `SLOT.snapshot`, where SLOT is its zero-padded slot_out. Its records (role/records/record.hpp) are a
 /// header, the sessions, the kept notifications, the chunks that the state machine wrote, and an end marker
 /// (messages/snapshot.capnp).
 constexpr uint32_t snapshot_format_version = 2;

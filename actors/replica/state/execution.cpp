@@ -1,8 +1,8 @@
 #include "synod/actors/replica/state/execution.hpp"
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
-#include "synod/actors/role/diagnostics/crash_report.hpp"
-#include "synod/actors/role/internal/aligned_arguments.hpp"
+#include "synod/actors/role/machine/aligned_arguments.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
 
 #include <spdlog/fmt/ranges.h>
 

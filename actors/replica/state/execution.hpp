@@ -2,17 +2,17 @@
 #pragma once
 
 #include "synod/actors/replica/notifications/notification_log.hpp"
+#include "synod/actors/replica/runner/attempts.hpp"
+#include "synod/actors/replica/runner/machine_tasks.hpp"
 #include "synod/actors/replica/singletons/singleton_table.hpp"
-#include "synod/actors/replica/state/attempts.hpp"
 #include "synod/actors/replica/state/failure_history.hpp"
-#include "synod/actors/replica/state/machine_tasks.hpp"
 #include "synod/actors/replica/state/reply_packer.hpp"
 #include "synod/actors/replica/state/session_table.hpp"
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/diagnostics/operation_tracker.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
-#include "synod/actors/role/internal/machine_handle.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
+#include "synod/actors/role/machine/machine_handle.hpp"
+#include "synod/actors/role/running/operation_tracker.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
 

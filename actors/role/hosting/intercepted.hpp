@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/role/environment.hpp"
+#include "synod/actors/role/hosting/message_types.hpp"
 #include "synod/actors/role/hosting/step_observer.hpp"
-#include "synod/actors/role/internal/message_types.hpp"
 
 namespace synod {
 

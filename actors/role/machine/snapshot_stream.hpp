@@ -2,9 +2,9 @@
 #pragma once
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
-#include "synod/actors/role/machine/fiber.hpp"
 #include "synod/actors/role/machine/snapshot_sink.hpp"
 #include "synod/actors/role/machine/state_machine.hpp"
+#include "synod/actors/role/running/fiber.hpp"
 
 #include <xxhash.h>
 

@@ -1,6 +1,6 @@
 #include "synod/apps/simulation/checks/reference.hpp"
 
-#include "synod/actors/role/internal/aligned_arguments.hpp"
+#include "synod/actors/role/machine/aligned_arguments.hpp"
 #include "synod/apps/simulation/checks/history.hpp"
 #include "synod/apps/simulation/plan/small_limits.hpp"
 #include "synod/messages/reserved_commands.hpp"

@@ -3,8 +3,8 @@
 
 #include "synod/actors/replica/notifications/notification_log.hpp"
 #include "synod/actors/replica/state/session_table.hpp"
-#include "synod/actors/role/internal/machine_handle.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
+#include "synod/actors/role/machine/machine_handle.hpp"
 #include "synod/actors/role/machine/machine_wrapper.hpp"
 #include "synod/apps/simulation/checks/interruption_check.hpp"
 #include "synod/apps/simulation/plan/random_stream.hpp"

@@ -1,7 +1,7 @@
 #include "synod/apps/simulation/faults/restore_checks.hpp"
 
 #include "synod/actors/acceptor/log/log_scan.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 #include "synod/apps/simulation/hosts/simulated_database.hpp"
 #include "synod/messages/reserved_commands.hpp"
 

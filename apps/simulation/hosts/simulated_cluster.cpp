@@ -1,6 +1,6 @@
 #include "synod/apps/simulation/hosts/simulated_cluster.hpp"
 
-#include "synod/actors/role/internal/message_types.hpp"
+#include "synod/actors/role/hosting/message_types.hpp"
 #include "synod/apps/simulation/hosts/simulated_database.hpp"
 #include "synod/apps/simulation/hosts/user_roles.hpp"
 #include "synod/apps/web_ui/status_json.hpp"

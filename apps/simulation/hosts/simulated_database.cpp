@@ -1,7 +1,7 @@
 #include "synod/apps/simulation/hosts/simulated_database.hpp"
 
+#include "synod/actors/replica/runner/attempts.hpp"
 #include "synod/actors/replica/snapshots/state_directory.hpp"
-#include "synod/actors/replica/state/attempts.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/apps/simulation/checks/interruption_check.hpp"
 #include "synod/apps/simulation/checks/reference.hpp"

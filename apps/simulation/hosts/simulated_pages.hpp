@@ -1,7 +1,7 @@
 // The shared memory of a simulated host.
 #pragma once
 
-#include "synod/actors/role/diagnostics/operation_tracker.hpp"
+#include "synod/actors/role/running/operation_tracker.hpp"
 
 #include <cstring>
 #include <map>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/hosting/worker.hpp"
-#include "synod/actors/role/machine/fiber.hpp"
+#include "synod/actors/role/running/fiber.hpp"
 #include "synod/apps/simulation/world/timeline.hpp"
 
 namespace synod::simulation {

@@ -1,7 +1,7 @@
 #include "synod/apps/simulation/world/network.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/internal/message_types.hpp"
+#include "synod/actors/role/hosting/message_types.hpp"
 
 #include <algorithm>
 

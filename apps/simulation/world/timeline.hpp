@@ -2,7 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/diagnostics/loop_activity.hpp"
-#include "synod/actors/role/internal/freeze_detector.hpp"
+#include "synod/actors/role/hosting/freeze_detector.hpp"
 #include "synod/apps/simulation/plan/random_stream.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -1,7 +1,7 @@
 // The trace of a run, in the paper's terms.
 #pragma once
 
-#include "synod/actors/role/internal/message_description.hpp"
+#include "synod/actors/role/descriptions/message_description.hpp"
 #include "synod/apps/simulation/plan/random_stream.hpp"
 #include "synod/apps/web_ui/steps/recorder.hpp"
 #include "synod/messages/batch.hpp"

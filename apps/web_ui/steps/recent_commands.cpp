@@ -1,6 +1,6 @@
 #include "synod/apps/web_ui/steps/recent_commands.hpp"
 
-#include "synod/actors/role/internal/message_description.hpp"
+#include "synod/actors/role/descriptions/message_description.hpp"
 
 #include <set>
 

@@ -1,8 +1,8 @@
 // The private part of the recorder. It is apart so that its users do not compile the JSON library.
 #pragma once
 
+#include "synod/actors/role/descriptions/message_description.hpp"
 #include "synod/actors/role/hosting/step_observer.hpp"
-#include "synod/actors/role/internal/message_description.hpp"
 #include "synod/apps/web_ui/steps/recent_commands.hpp"
 #include "synod/apps/web_ui/steps/recorder.hpp"
 

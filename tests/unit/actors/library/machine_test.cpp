@@ -1,6 +1,6 @@
 #include "machine_calls.hpp"
 #include "synod/actors/library/machine.hpp"
-#include "synod/actors/role/internal/aligned_arguments.hpp"
+#include "synod/actors/role/machine/aligned_arguments.hpp"
 
 #include "actors/library/releases.hpp"
 

@@ -4,9 +4,9 @@
 #include "string_machine.hpp"
 
 #include "synod/actors/role/hosting/worker.hpp"
-#include "synod/actors/role/machine/fiber.hpp"
 #include "synod/actors/role/machine/machine_storage.hpp"
 #include "synod/actors/role/machine/machine_wrapper.hpp"
+#include "synod/actors/role/running/fiber.hpp"
 
 namespace synod::test {
 

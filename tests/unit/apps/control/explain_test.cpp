@@ -1,7 +1,7 @@
 #include "synod/apps/control/explain.hpp"
 
 #include "apps/control/node_reports.hpp"
-#include "synod/actors/role/internal/slot_description.hpp"
+#include "synod/actors/role/descriptions/slot_description.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

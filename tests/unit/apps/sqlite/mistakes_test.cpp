@@ -1,7 +1,7 @@
 // Runaway writes, statistics, readers and the other changes of rules 2.
 #include "apps/sqlite/sql_machine.hpp"
 
-#include "synod/actors/role/internal/layout.hpp"
+#include "synod/actors/role/machine/layout.hpp"
 #include <thread>
 
 #include <cstdlib>

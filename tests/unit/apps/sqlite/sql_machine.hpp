@@ -2,8 +2,8 @@
 #pragma once
 
 #include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/internal/machine_handle.hpp"
 #include "synod/actors/role/machine/machine_attempt.hpp"
+#include "synod/actors/role/machine/machine_handle.hpp"
 #include "synod/apps/simulation/checks/history.hpp"
 #include "synod/apps/sqlite/database.hpp"
 #include "temporary_directory.hpp"

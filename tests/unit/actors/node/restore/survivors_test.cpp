@@ -7,7 +7,7 @@
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 #include "synod/apps/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>

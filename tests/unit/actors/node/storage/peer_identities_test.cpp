@@ -1,7 +1,7 @@
 #include "harness.hpp"
 
 #include "synod/actors/node/storage/peer_identities.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 #include "synod/apps/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>

@@ -1,6 +1,6 @@
 #include "synod/actors/replica/comparison/comparison_schedule.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
-#include "synod/actors/role/internal/durable_message.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
 #include "synod/apps/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>

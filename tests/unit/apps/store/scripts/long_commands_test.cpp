@@ -2,7 +2,7 @@
 #include "machine_calls.hpp"
 #include "scripts_fixture.hpp"
 
-#include "synod/actors/role/machine/fiber.hpp"
+#include "synod/actors/role/running/fiber.hpp"
 #include "synod/apps/store/collections/members.hpp"
 
 #include <doctest/doctest.h>

@@ -2,8 +2,8 @@
 
 #include "harness.hpp"
 
+#include "synod/actors/role/descriptions/message_description.hpp"
 #include "synod/actors/role/hosting/step_observer.hpp"
-#include "synod/actors/role/internal/message_description.hpp"
 #include "synod/apps/web_ui/steps/recorder.hpp"
 
 #include <doctest/doctest.h>

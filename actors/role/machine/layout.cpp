@@ -1,0 +1,109 @@
+#include "synod/actors/role/machine/layout.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+
+namespace synod {
+
+namespace {
+
+constexpr auto how_to_append =
+  "Fields can only be appended, with a new version: add .field<TYPE>(\"NAME\", synod::since{VERSION}) to the machine";
+constexpr auto how_to_change = "Released fields, enumerators and the list of a variant's alternatives must stay as they are: "
+                               "undo the change, and append a field or add a command instead";
+
+std::string_view take_column(std::string_view& text, char separator) {
+  auto column = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(text.size(), column.size() + 1));
+  return column;
+}
+
+bool take_version(std::string_view& text, char separator, uint32_t& version) {
+  auto column = take_column(text, separator);
+  return std::from_chars(column.data(), column.data() + column.size(), version).ec == std::errc{};
+}
+
+bool is_in_scope(std::string_view path, layout::scope compared) {
+  using enum layout::scope;
+  if (path.starts_with(layout::options_path))
+    return compared == all || compared == stored;
+  if (path.starts_with("state"))
+    return compared != calls;
+  return compared == all || compared == calls || path.starts_with("write ") || path.starts_with("notification ");
+}
+
+std::optional<std::string> first_unmatched_entry(const layout& first, std::string_view first_name, const layout& second,
+                                                 std::string_view second_name, layout::scope compared) {
+  std::map<std::string_view, std::string_view> definitions;
+  for (auto& entry : second.entries)
+    definitions.emplace(entry.path, entry.definition);
+  for (auto& entry : first.entries) {
+    const std::string_view path = entry.path;
+    auto match = definitions.find(path);
+    auto is_missing = match == definitions.end();
+    auto is_required = entry.since <= second.version && definitions.contains(path.substr(0, path.rfind('/')));
+    if (!is_in_scope(path, compared) || (is_missing ? !is_required : match->second == entry.definition))
+      continue;
+    if (path.starts_with(layout::options_path))
+      return fmt::format("the option {} is \"{}\" in {}, but {} in {}. It changes the results of commands, so undo the change; "
+                         "another value needs a backup and a restore",
+                         entry.owner, entry.definition, first_name, is_missing ? "not set" : fmt::format("\"{}\"", match->second),
+                         second_name);
+    if (path.starts_with(layout::functions_path))
+      return fmt::format(
+        "{} (version {}) has the {}, but {} (version {}) lacks it. A released function or collation must stay, and "
+        "a new one needs synod::since{{VERSION}} with a new version",
+        first_name, first.version, entry.owner, second_name, second.version);
+    return fmt::format("the type {} ({}) has \"{}\" in {} (version {}), but {} in {} (version {}). {}", entry.owner,
+                       path.substr(0, path.find('/')), entry.definition, first_name, first.version,
+                       is_missing ? "no such field" : fmt::format("\"{}\"", match->second), second_name, second.version,
+                       is_missing ? how_to_append : how_to_change);
+  }
+  return std::nullopt;
+}
+
+} // namespace
+
+std::string layout::text() const {
+  auto line = fmt::format("layout {}\t", version);
+  for (auto& next : entries)
+    line += fmt::format("{}|{}|{}|{}\t", next.path, next.since, next.definition, next.owner);
+  return line;
+}
+
+std::optional<layout> layout::parse(std::string_view text) {
+  layout parsed;
+  if (!text.ends_with('\t') || take_column(text, ' ') != "layout" || !take_version(text, '\t', parsed.version))
+    return std::nullopt;
+  while (!text.empty()) {
+    auto row = take_column(text, '\t');
+    auto& next = parsed.entries.emplace_back();
+    next.path = take_column(row, '|');
+    if (!take_version(row, '|', next.since))
+      return std::nullopt;
+    next.definition = take_column(row, '|');
+    next.owner = row;
+  }
+  return parsed;
+}
+
+std::optional<std::string> layout_conflict(std::string_view own, std::string_view other, std::string_view other_name,
+                                           layout::scope compared) {
+  if (own.empty() || other.empty() || own == other)
+    return std::nullopt;
+  auto here = layout::parse(own), there = layout::parse(other);
+  if (!here || !there)
+    return fmt::format("the description of the types in {} is malformed", here ? other_name : "this program");
+  if (compared == layout::scope::calls && here->version <= there->version) // The node may emit the type without declaring it.
+    for (auto& entry : here->entries)
+      if (entry.path.starts_with("notification ") && entry.path.find('/') == entry.path.npos
+          && std::ranges::count(there->entries, entry.path, &layout::entry::path) == 0)
+        return fmt::format("the machine of {} lacks .notification<{}>()", other_name, entry.owner);
+  auto problem = first_unmatched_entry(*here, "this program", *there, other_name, compared);
+  return problem ? problem : first_unmatched_entry(*there, other_name, *here, "this program", compared);
+}
+
+} // namespace synod
