@@ -194,8 +194,12 @@ void acceptor::send_due_replies() {
     hooks().report(paxos_event::promised, replies_.durable_ballot());
   for (auto& vote : due.votes)
     send_p2b(vote);
-  for (auto& report : due.chunks)
-    report.key.is_learn ? send_learned(report) : send_p1b(report);
+  for (auto& report : due.chunks) {
+    if (report.key.is_learn)
+      send_learned(report);
+    else
+      send_p1b(report);
+  }
 }
 
 void acceptor::send_p2b(const pending_replies::vote& outgoing) {

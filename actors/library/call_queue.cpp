@@ -29,7 +29,12 @@ public:
 
   behavior_type make_behavior() override {
     auto handlers = client::make_behavior();
-    set_exit_handler([this](caf::exit_msg& exit_message) { exit_message.reason ? quit(exit_message.reason) : drain(); });
+    set_exit_handler([this](caf::exit_msg& exit_message) {
+      if (exit_message.reason)
+        quit(exit_message.reason);
+      else
+        drain();
+    });
     return handlers;
   }
 

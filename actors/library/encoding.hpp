@@ -319,7 +319,10 @@ void read(reader& from, T& value) {
     encoding::read(from, since);
     value = T{since};
   } else if constexpr (is_a<T, std::optional>) {
-    from.number(1) == 1 ? encoding::read(from, value.emplace()) : value.reset();
+    if (from.number(1) == 1)
+      encoding::read(from, value.emplace());
+    else
+      value.reset();
   } else if constexpr (is_a<T, std::variant>) {
     auto index = from.number(std::variant_size_v<T> - 1);
     [&]<size_t... Is>(std::index_sequence<Is...>) {

@@ -210,7 +210,10 @@ void read_result(const reply_value& from, T& value) {
   } else if constexpr (is_a<T, std::chrono::time_point>) {
     value = T{result_in<typename T::duration>(from)};
   } else if constexpr (is_a<T, std::optional>) {
-    from.type == reply_value::kind::nil ? value.reset() : internal::read_result(from, value.emplace());
+    if (from.type == reply_value::kind::nil)
+      value.reset();
+    else
+      internal::read_result(from, value.emplace());
   } else if (from.type == reply_value::kind::bulk) { // The value was too deep or too large.
     reader bytes{from.text};
     bytes.is_tagged = true;

@@ -68,7 +68,10 @@ void singleton_election::on_reply(const reply_value& reply) {
   if (auto* seen = std::get_if<watching>(&state_)) {
     on_holder(*seen, reply);
   } else if (auto* holder = std::get_if<holding>(&state_)) {
-    succeeded ? holder->held->extend(until) : holder->held->end();
+    if (succeeded)
+      holder->held->extend(until);
+    else
+      holder->held->end();
     next_call_at_ = sent_at_ + held_for_ / 4;
   } else if (auto* wanted = std::get_if<acquiring>(&state_); !wanted || !succeeded) {
     state_ = watching{};

@@ -411,8 +411,10 @@ void replica::on_peer(const peer& change) {
     read_rounds_.on_acceptor();
     serve_reads();
   } else if (auto other = change.as<replica_actor>(); other && other->node != options_.node) {
-    change.handle && !change.newest.is_set() ? stamps_.on_local_peer(change.node)
-                                             : stamps_.on_peer(change.node, change.newest, change.engine);
+    if (change.handle && !change.newest.is_set())
+      stamps_.on_local_peer(change.node);
+    else
+      stamps_.on_peer(change.node, change.newest, change.engine);
     replicas_.renew(*other);
     comparison_.on_peer(change.node);
     failures_.on_peer(change);

@@ -49,11 +49,17 @@ void replica_snapshots::submit(disk_work work, std::function<void(const caf::err
 }
 
 void replica_snapshots::performed(uint64_t bytes, uint64_t work) {
-  background_.has_storage() ? background_.performed(bytes, work) : files_.performed(bytes, work);
+  if (background_.has_storage())
+    background_.performed(bytes, work);
+  else
+    files_.performed(bytes, work);
 }
 
 void replica_snapshots::want_durable(slot_number below) {
-  background_.has_storage() ? background_.want_point(below) : files_.want(below);
+  if (background_.has_storage())
+    background_.want_point(below);
+  else
+    files_.want(below);
 }
 
 bool replica_snapshots::update_hold(bool has_proposals, time_point now) {

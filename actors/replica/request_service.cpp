@@ -9,7 +9,10 @@ message<schema::Opened> opened_reply(uint64_t number, uint64_t session, bool con
   builder<schema::Opened> reply;
   reply->setContinues(continues);
   reply->setNumber(number);
-  session != 0 ? reply->setSession(session) : reply->setTooMany();
+  if (session != 0)
+    reply->setSession(session);
+  else
+    reply->setTooMany();
   return reply.finish();
 }
 

@@ -60,7 +60,10 @@ private:
   static void stop(const handle& actor) { caf::anon_send_exit(caf::actor_cast<caf::actor>(actor), caf::exit_reason::kill); }
 
   static void reply(caf::response_promise promise, const caf::expected<handle>& result) {
-    result ? promise.deliver(*result) : promise.deliver(result.error());
+    if (result)
+      promise.deliver(*result);
+    else
+      promise.deliver(result.error());
   }
 
   static caf::error check_interface(const handle& actor, const std::string& name, const interface& expected) {
@@ -89,8 +92,14 @@ private:
     if (auto problem = check_sendable(system(), content))
       return reply(promise, problem);
     request(other->second, remote_actors::timeout, std::move(content))
-      .then([promise](const handle& actor) { actor ? reply(promise, actor) : reply(promise, caf::sec::request_receiver_down); },
-            [promise](const caf::error& why) { reply(promise, why); });
+      .then(
+        [promise](const handle& actor) {
+          if (actor)
+            reply(promise, actor);
+          else
+            reply(promise, caf::sec::request_receiver_down);
+        },
+        [promise](const caf::error& why) { reply(promise, why); });
   }
 
   void add_name(const std::string& name, const handle& actor) {

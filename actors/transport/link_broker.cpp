@@ -45,7 +45,10 @@ bool apply_link_message(const caf::message& content, caf::abstract_actor* receiv
   auto* linked = dynamic_cast<caf::actor_proxy*>(content.get_as<caf::strong_actor_ptr>(1)->get());
   if (!linked || (what != caf::link_atom::value && what != caf::unlink_atom::value))
     return false;
-  what == caf::link_atom::value ? linked->add_link(receiver) : linked->remove_link(receiver);
+  if (what == caf::link_atom::value)
+    linked->add_link(receiver);
+  else
+    linked->remove_link(receiver);
   return true;
 }
 

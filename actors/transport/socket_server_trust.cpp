@@ -42,8 +42,12 @@ void socket_server::set_unauthenticated(uint64_t id, bool is_unauthenticated) {
   auto& connection = *found->second;
   forget_unauthenticated(connection);
   connection.is_unauthenticated = is_unauthenticated;
-  if (connection.tls)
-    is_unauthenticated ? connection.tls->limit_records(unauthenticated_records) : connection.tls->unlimit_records();
+  if (connection.tls) {
+    if (is_unauthenticated)
+      connection.tls->limit_records(unauthenticated_records);
+    else
+      connection.tls->unlimit_records();
+  }
   if (!is_unauthenticated)
     return listener_.on_proved({connection.record.from, std::exchange(connection.record.cost, {})});
   unauthenticated_[id] = connection.counted_bytes = 0;

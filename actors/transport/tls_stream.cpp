@@ -136,7 +136,10 @@ tls_stream::tls_stream(const tls_context& context, tls_side side)
   ::SSL_set_bio(tls_, bytes, bytes);
   ::SSL_set_msg_callback(tls_, &buffers::count_key_update);
   SSL_set_msg_callback_arg(tls_, this);
-  side == tls_side::accepts ? ::SSL_set_accept_state(tls_) : ::SSL_set_connect_state(tls_);
+  if (side == tls_side::accepts)
+    ::SSL_set_accept_state(tls_);
+  else
+    ::SSL_set_connect_state(tls_);
 }
 
 tls_stream::~tls_stream() {

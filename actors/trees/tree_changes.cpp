@@ -118,7 +118,10 @@ replacement split_in_half(node* at, size_t index, item added, tree_garbage& garb
     ++cut;
   auto space = leaf::space_for(added);
   auto *left = copy_of(old, 0, cut, index <= cut ? space : 0), *right = copy_of(old, cut, old.count, index <= cut ? 0 : space);
-  index <= cut ? left->insert(index, added) : right->insert(index - cut, added);
+  if (index <= cut)
+    left->insert(index, added);
+  else
+    right->insert(index - cut, added);
   garbage.add(at);
   return replacement{}.add(left).add(right);
 }
@@ -257,7 +260,10 @@ void tree::erase(size_t first, size_t last, tree_garbage& garbage) {
 
 bool tree::put(item added, tree_garbage& garbage) {
   auto found = find(added.key);
-  found.value ? replace(found.rank, added, garbage) : insert(found.rank, added, garbage);
+  if (found.value)
+    replace(found.rank, added, garbage);
+  else
+    insert(found.rank, added, garbage);
   return !found.value;
 }
 

@@ -157,7 +157,9 @@ public:
   /// Throws the error of a failed migration. The user's code must not keep half of that.
   [[noreturn]] void fail_migration(int64_t number, const sql_error& error) {
     const sql_error named{fmt::format("migration {}: {}", number, error.what()), error.code()};
-    is_writing_ ? statements_.fail_command(std::make_exception_ptr(named)) : throw named;
+    if (is_writing_)
+      statements_.fail_command(std::make_exception_ptr(named));
+    throw named;
   }
 
   const connection& main() const { return connection_; }

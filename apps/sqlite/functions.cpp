@@ -28,9 +28,10 @@ void set_result(sqlite3_context* call, const value& result) {
     sqlite3_result_double(call, *real);
   else if (auto* text = std::get_if<std::string>(&result))
     sqlite3_result_text64(call, text->data(), text->size(), SQLITE_TRANSIENT, SQLITE_UTF8);
-  else if (auto* bytes = std::get_if<blob>(&result))
-    bytes->empty() ? sqlite3_result_zeroblob(call, 0)
-                   : sqlite3_result_blob64(call, bytes->data(), bytes->size(), SQLITE_TRANSIENT);
+  else if (auto* bytes = std::get_if<blob>(&result); bytes && bytes->empty())
+    sqlite3_result_zeroblob(call, 0);
+  else if (bytes)
+    sqlite3_result_blob64(call, bytes->data(), bytes->size(), SQLITE_TRANSIENT);
 }
 
 value result_of_call(const function& called, row_view arguments) try {

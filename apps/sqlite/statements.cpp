@@ -125,7 +125,9 @@ bool statements::skip_first(std::string_view& script, const call& with) {
     const sql_error error{rules_version_ < 2 ? "ROLLBACK has undone the whole command"
                                              : "ROLLBACK has undone only this command; earlier commands stay",
                           SQLITE_ABORT_ROLLBACK};
-    with.may_write ? fail_command(std::make_exception_ptr(error)) : throw error;
+    if (with.may_write)
+      fail_command(std::make_exception_ptr(error));
+    throw error;
   }
   if (writes_statistics(script)) {
     while (!script.empty() && !take_token(script).is(";")) {
@@ -288,7 +290,10 @@ void statements::change_schema(std::string_view& script, call& with) {
   flush_search_tables(); // SQLite may connect them again, and the new connection would miss the buffered terms.
   try {
     auto run_it = [&] { run_first(script, with); };
-    with.verb.is("drop") ? settings_.without_foreign_keys(run_it) : run_it();
+    if (with.verb.is("drop"))
+      settings_.without_foreign_keys(run_it);
+    else
+      run_it();
   } catch (const native_error& error) {
     if (error.is_deterministic() && count_changes() != changes_before) // SQLite has not undone all of the statement.
       fail_command(std::make_exception_ptr(sql_error{error.what(), error.code}));

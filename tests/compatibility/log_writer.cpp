@@ -120,7 +120,12 @@ void write_log(fixture_directory& to, const std::string& commands) {
     } else if (!line.starts_with('#')) {
       auto all = parse_commands(line, lines, earlier);
       earlier += line + '\n';
-      log.add(session, [&](auto& packed) { all.size() == 1 ? packed.command(all[0]) : packed.transaction(watched_keys{}, all); });
+      log.add(session, [&](auto& packed) {
+        if (all.size() == 1)
+          packed.command(all[0]);
+        else
+          packed.transaction(watched_keys{}, all);
+      });
     }
   }
   add_sessions(log);

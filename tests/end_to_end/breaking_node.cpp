@@ -92,7 +92,10 @@ void misbehave(const std::string& how) {
   }
   if (how == "fork") {
     auto child = ::fork();
-    child == 0 ? std::abort() : void(::waitpid(child, nullptr, 0));
+    if (child == 0)
+      std::abort();
+    else
+      ::waitpid(child, nullptr, 0);
   }
   while ((how == "spin" || how == "pause") && is_endless)
     if (how == "pause")

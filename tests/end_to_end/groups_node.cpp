@@ -118,7 +118,10 @@ private:
         std::cerr << "a write has failed: " + std::string{why.what()} + "\n";
       }
       one.slowest = std::max(one.slowest, clock_type::now() - started);
-      is_stopping_ || one.failed >= 100 ? running_.count_down() : write(one);
+      if (is_stopping_ || one.failed >= 100)
+        running_.count_down();
+      else
+        write(one);
     });
   }
 

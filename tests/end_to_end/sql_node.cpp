@@ -127,7 +127,10 @@ private:
     guard.unlock();
     client_.call(next, std::chrono::minutes{2}).then([this, next, started = clock_type::now()](const synod::future<int64_t>& id) {
       record(id, next.amount, clock_type::now() - started);
-      is_stopping_ ? running_.count_down() : start_one();
+      if (is_stopping_)
+        running_.count_down();
+      else
+        start_one();
     });
   }
 

@@ -15,8 +15,12 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (size_t at = 0; at < bytes.size(); at += chunk_size) {
     x.subject.receive(bytes.substr(at, chunk_size), {});
     do {
-      for (; answered < x.services_.all.size(); ++answered)
-        at % 3 == 0 ? x.report_list(answered, {1, 2}) : x.answer(answered, "OK");
+      for (; answered < x.services_.all.size(); ++answered) {
+        if (at % 3 == 0)
+          x.report_list(answered, {1, 2});
+        else
+          x.answer(answered, "OK");
+      }
       x.out();
     } while (x.subject.resume());
   }

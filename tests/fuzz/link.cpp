@@ -138,7 +138,10 @@ private:
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static auto* const process = new fuzzed_process;
   FuzzedDataProvider input{data, size};
-  input.ConsumeIntegralInRange(0, 15) == 15 ? fuzz_handshake(input) : process->run(input);
+  if (input.ConsumeIntegralInRange(0, 15) == 15)
+    fuzz_handshake(input);
+  else
+    process->run(input);
   return 0;
 }
 

@@ -8,8 +8,12 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static synod::test::scripts_fixture replicas[2];
   std::vector<std::string> command{"EVAL", ""};
-  for (auto letter : std::string_view{reinterpret_cast<const char*>(data), size})
-    letter == '\n' ? void(command.emplace_back()) : command.back().push_back(letter);
+  for (auto letter : std::string_view{reinterpret_cast<const char*>(data), size}) {
+    if (letter == '\n')
+      command.emplace_back();
+    else
+      command.back().push_back(letter);
+  }
   command[1] = synod::test::source_for(command[1]);
   command.insert(command.begin() + 2, "0");
   replicas[1].run({"SCRIPT", "LOAD", command[1]});

@@ -125,7 +125,10 @@ private:
     builder<schema::Reply> built;
     reply_budget budget{reply_limit_bytes};
     auto versions_before = key_versions();
-    is_query ? machine_.query(args, {*built, budget}, {}) : test::apply_to(&machine_, args, {*built, budget});
+    if (is_query)
+      machine_.query(args, {*built, budget}, {});
+    else
+      test::apply_to(&machine_, args, {*built, budget});
     if (budget.exceeded())
       return;
     require(is_well_formed(built->asReader()), "a reply is malformed");

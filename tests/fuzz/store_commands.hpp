@@ -82,8 +82,12 @@ private:
       for (std::string name; rest >> name && name != "=";)
         names.push_back(name);
       std::vector<words> alternatives(1);
-      for (std::string word; rest >> word;)
-        word == "|" ? void(alternatives.emplace_back()) : alternatives.back().push_back(word);
+      for (std::string word; rest >> word;) {
+        if (word == "|")
+          alternatives.emplace_back();
+        else
+          alternatives.back().push_back(word);
+      }
       for (auto& name : names)
         std::ranges::copy(alternatives, std::back_inserter(parsed[name]));
     }

@@ -186,7 +186,10 @@ caf::error write_ahead_log::settle() {
       return caf::none;
     if (auto failure = write ? write->append() : segment->run())
       return failure;
-    write ? written() : segment_prepared();
+    if (write)
+      written();
+    else
+      segment_prepared();
   }
 }
 

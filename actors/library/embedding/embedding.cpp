@@ -294,7 +294,10 @@ void embedding::stop_singletons(std::chrono::nanoseconds limit) {
 }
 
 void embedding::run(const std::function<void()>& work) const {
-  is_program_ ? work() : run_in_own_thread(work);
+  if (is_program_)
+    work();
+  else
+    run_in_own_thread(work);
 }
 
 void embedding::stop_at_end() noexcept {

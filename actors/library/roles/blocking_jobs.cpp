@@ -86,7 +86,10 @@ void blocking_jobs::start_first() {
 
 void blocking_jobs::on_finished(const caf::error& failure) {
   auto& call = *unfinished_.front().call.state;
-  failure ? call.fail(std::make_exception_ptr(error{text_of(failure)})) : call.succeed({});
+  if (failure)
+    call.fail(std::make_exception_ptr(error{text_of(failure)}));
+  else
+    call.succeed({});
   unfinished_.pop_front();
   if (!unfinished_.empty())
     role_->when_started([this] { start_first(); });

@@ -111,8 +111,10 @@ void node_members::check_files() {
     files.submit(disk::lane::bulk,
                  [&files, path = options_.directory / data_directory::previous_directory] { return files.remove(path); },
                  {caf::actor_cast<caf::actor>(&actor_), [this](const caf::error& failure) {
-                    failure ? options_.log->warn("cannot delete the data that was set aside: {}", text_of(failure))
-                            : options_.log->info("deleted the data that was set aside, because this node is a member again");
+                    if (failure)
+                      options_.log->warn("cannot delete the data that was set aside: {}", text_of(failure));
+                    else
+                      options_.log->info("deleted the data that was set aside, because this node is a member again");
                   }});
   // Without this, the nodes that were preferred before and after an edit would take the leadership from each other.
   auto polls = follows_preference() && actor_.clock().now() - file_read_at_ >= preference_poll_interval;

@@ -54,7 +54,10 @@ void process::fail(spdlog::logger& log, const std::string& cause, int status) {
     return;
   log.critical("{}; stopping all roles", why);
   auto& loop = loop_scheduler::of(system_);
-  loop.in_loop() ? halt(why) : loop.post(loop_task{[this, why] { halt(why); }});
+  if (loop.in_loop())
+    halt(why);
+  else
+    loop.post(loop_task{[this, why] { halt(why); }});
 }
 
 /// Stops the roles before they handle another message. An exit message alone would wait in their mailboxes.

@@ -64,8 +64,12 @@ private:
           auto& piece = pieces_[by_source_[next_piece_]];
           auto& to = found[{piece.target, by_source_[next_piece_]}];
           for (; offset < piece.offset + piece.count && operations.next(); ++offset)
-            if (offset >= piece.offset)
-              options_.failures.leaves_out(position, offset, *operations) ? to.keep_alive() : copy(*operations, to);
+            if (offset >= piece.offset) {
+              if (options_.failures.leaves_out(position, offset, *operations))
+                to.keep_alive();
+              else
+                copy(*operations, to);
+            }
         }
         ++position;
       }

@@ -148,7 +148,10 @@ state_loader::outcome state_loader::finish(replicated_state loaded) {
     host_.log().warn("replica: skipped an unusable snapshot; continuing from the snapshot of slot {}", loaded.slot_out);
   }
   events_.changed("continuing from a snapshot", "it is loaded", {{"slot_out", loaded.slot_out}});
-  options_.directory ? local_.discard_all() : local_.retire_old();
+  if (options_.directory)
+    local_.discard_all();
+  else
+    local_.retire_old();
   execution_.install(std::move(loaded));
   file_.reset();
   failure_ = {};

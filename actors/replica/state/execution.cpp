@@ -382,7 +382,10 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
       auto index = static_cast<unsigned>(cid - first);
       output = replies.emplace(commands_format{session, first}, index, count - index, to).next();
       auto kept = sessions.result(session, cid);
-      kept ? output.copy(*kept) : output.error(result_not_kept_error);
+      if (kept)
+        output.copy(*kept);
+      else
+        output.error(result_not_kept_error);
     }
     // A paused command must not count as performed, or its repetition would get "the result is no longer kept".
     is_open = sessions.advance(session, state_.log_time);
@@ -706,7 +709,10 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
     answer_operation(next, replies.next(), {limited ? &*limited : nullptr});
     read_work_ += take_work();
     has_met_slow_query_ = limited && limited->is_stopped();
-    has_met_slow_query_ ? replies.take_back() : void(++i);
+    if (has_met_slow_query_)
+      replies.take_back();
+    else
+      ++i;
     return !has_met_slow_query_;
   });
   replies.finish();
@@ -749,8 +755,10 @@ void execution::query_machine(arguments command, reply result, query_mode mode) 
   }
   auto query = [&] {
     try {
-      mode.instead ? (*mode.instead)(command, result, at)
-                   : state_.machine->query(aligned_arguments{command, aligns_}, result, at);
+      if (mode.instead)
+        (*mode.instead)(command, result, at);
+      else
+        state_.machine->query(aligned_arguments{command, aligns_}, result, at);
     } catch (const std::exception&) {
       if (!mode.attempt || !mode.attempt->is_stopped())
         throw;

@@ -39,7 +39,10 @@ public:
   /// These two functions also work without an observer.
   static cause cause_now() { return current ? current->present_cause() : nullptr; }
   static void send_from(const cause& earlier, const std::function<void()>& send, bool is_forged = false) {
-    current ? current->with_cause(earlier, is_forged, send) : send();
+    if (current)
+      current->with_cause(earlier, is_forged, send);
+    else
+      send();
   }
 
 protected:

@@ -53,7 +53,10 @@ public:
     if (command.size() != 2)
       return result.error("ERR the amount is not a number from 0 to " + std::to_string(max_amount_));
     auto found = accounts_.find(command[1]);
-    found == accounts_.end() ? result.nil() : result.integer(found->second);
+    if (found == accounts_.end())
+      result.nil();
+    else
+      result.integer(found->second);
   }
 
   void describe(synod::status_entries& to) const override { to.gauge("accounts", accounts_.size(), "Open accounts"); }

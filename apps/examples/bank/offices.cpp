@@ -69,7 +69,12 @@ class head_office : public synod::role<> {
   }
 
   void work_later() {
-    after(500ms, [this] { clerk_ || peers<branch_actor>().empty() ? order_statements() : hire_clerk(); });
+    after(500ms, [this] {
+      if (clerk_ || peers<branch_actor>().empty())
+        order_statements();
+      else
+        hire_clerk();
+    });
   }
 
   void hire_clerk() {

@@ -36,7 +36,10 @@ class tally : public synod::role<> {
     if (verb == "COUNT" && rights->write)
       return count(from, first);
     if ((verb == "DRAIN" || verb == "RESUME") && rights->admin) {
-      verb == "DRAIN" ? set_unready("drained by an operator") : set_ready();
+      if (verb == "DRAIN")
+        set_unready("drained by an operator");
+      else
+        set_ready();
       return reply(from, "OK");
     }
     reply(from, "ERROR unknown or forbidden command");

@@ -62,8 +62,12 @@ void interruptions::send_request() {
   } else {
     operation_writer operations;
     auto* own = context_.drawn.options.user_workload;
-    for (auto cid = first_cid_; cid < end_cid_; ++cid)
-      own ? operations.command({own->runaway_command, key_of(cid), "1"}) : operations.command({"DEL", key_of(cid)});
+    for (auto cid = first_cid_; cid < end_cid_; ++cid) {
+      if (own)
+        operations.command({own->runaway_command, key_of(cid), "1"});
+      else
+        operations.command({"DEL", key_of(cid)});
+    }
     request->initCommands().setSession(session_);
     request->getCommands().setFirstCid(first_cid_);
     operations.write(request->getCommands().initOperations());

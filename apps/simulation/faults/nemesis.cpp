@@ -286,7 +286,10 @@ void nemesis::start_process_faults() {
       return;
     auto is_whole_host = random.below(2) == 0;
     context_.tracer.record(context_.time.now(), "{} IS PAUSED{}", hosts_[node]->name(), is_whole_host ? " with its host" : "");
-    is_whole_host ? hosts_[node]->suspend() : hosts_[node]->pause(true);
+    if (is_whole_host)
+      hosts_[node]->suspend();
+    else
+      hosts_[node]->pause(true);
     later(random.around(random.template of<milliseconds>({milliseconds{300}, milliseconds{2000}, milliseconds{5000}})),
           [this, node] {
             context_.tracer.record(context_.time.now(), "{} resumes", hosts_[node]->name());
@@ -360,7 +363,10 @@ void nemesis::await_transfer(uint32_t node, uint32_t start, const std::shared_pt
   if (!*is_done && context_.time.now() < deadline)
     return context_.time.after(milliseconds{2}, [=, this] { await_transfer(node, start, is_done, deadline, length); });
   host.stop(simulated_host::stop_mode::clean);
-  stopped_ ? start_node(node) : later(length, [this, node] { start_node(node); });
+  if (stopped_)
+    start_node(node);
+  else
+    later(length, [this, node] { start_node(node); });
 }
 
 void nemesis::start_node(uint32_t node) {

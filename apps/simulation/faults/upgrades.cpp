@@ -19,7 +19,10 @@ void upgrades::step(random_stream& random) {
     send_order(random);
   if (raise_ && raise_->is_waiting())
     return;
-  context_.time.now() < completes_from_ ? try_release(random) : complete_upgrade();
+  if (context_.time.now() < completes_from_)
+    try_release(random);
+  else
+    complete_upgrade();
 }
 
 void upgrades::send_order(random_stream& random) {

@@ -212,8 +212,10 @@ void simulated_database::apply(arguments command, reply result, context& at) {
   if (failure_)
     throw std::runtime_error{failure_->text};
   is_used_ = true;
-  host_&& at.attempt&& interruption_check::is_risky(command) ? run_away(command, result, at)
-                                                             : machine_wrapper::apply(command, result, at);
+  if (host_ && at.attempt && interruption_check::is_risky(command))
+    run_away(command, result, at);
+  else
+    machine_wrapper::apply(command, result, at);
 }
 
 /// Performs `workload::runaway_command` once with an end, like an earlier command of a transaction, and once without. Returns if

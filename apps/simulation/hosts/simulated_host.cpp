@@ -227,8 +227,10 @@ void simulated_host::await_state() {
     });
   };
   auto found = std::ranges::find(roles_, "replica", &role::name);
-  found == roles_.end() ? finish({})
-                        : send_request(context_.time, main_, found->handle, caf::make_message(loaded_atom_v), finish);
+  if (found == roles_.end())
+    finish({});
+  else
+    send_request(context_.time, main_, found->handle, caf::make_message(loaded_atom_v), finish);
 }
 
 simulated_host::image simulated_host::copy() const {
@@ -610,8 +612,12 @@ void simulated_host::drop_packets(bool on) {
   context_.connections->suspend(index_, on);
   for (uint32_t other = 0; other < context_.net->participants(); ++other)
     for (auto [from, to] : {std::pair{index_, other}, {other, index_}})
-      if (from != to)
-        on ? context_.net->cut(from, to, true) : context_.net->repair(from, to);
+      if (from != to) {
+        if (on)
+          context_.net->cut(from, to, true);
+        else
+          context_.net->repair(from, to);
+      }
 }
 
 void simulated_host::slow_down_disk(duration delay) {

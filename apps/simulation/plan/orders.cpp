@@ -55,7 +55,10 @@ public:
     }
   }
   void query(arguments command, reply result, const context& at) const override {
-    lower_case(command[0]) == "total" ? result.integer(total_) : machine_wrapper::query(command, result, for_inner(at));
+    if (lower_case(command[0]) == "total")
+      result.integer(total_);
+    else
+      machine_wrapper::query(command, result, for_inner(at));
   }
 
   void restore(const chunk_reader& read, uint16_t version) override {

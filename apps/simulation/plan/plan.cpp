@@ -68,7 +68,10 @@ std::optional<std::string> parse_faults(const std::string& text, fault_set& chos
     auto out = word.starts_with('-');
     auto name = out ? word.substr(1) : word;
     if (name == "all" || name == "none") {
-      (name == "all") != out ? chosen.set() : chosen.reset();
+      if ((name == "all") != out)
+        chosen.set();
+      else
+        chosen.reset();
       continue;
     }
     auto found = std::find_if(fault_descriptions().begin(), fault_descriptions().end(),

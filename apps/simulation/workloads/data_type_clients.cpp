@@ -248,7 +248,10 @@ void data_type_clients::feed(resp_caller& listener, command sent, std::function<
   auto& helper = users_.emplace_back(context_, participant_index_, "helper-of-" + listener.name(), database_);
   helper.call(listener.node(), {std::move(sent)}, call_limit, [&listener, then = std::move(then)](auto& reply) {
     auto has_succeeded = reply && std::isdigit(static_cast<unsigned char>(reply->front()));
-    has_succeeded&& listener.has_live_peer() ? then() : listener.close();
+    if (has_succeeded && listener.has_live_peer())
+      then();
+    else
+      listener.close();
   });
 }
 

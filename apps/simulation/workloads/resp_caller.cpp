@@ -55,8 +55,10 @@ void resp_caller::on_bytes(uint64_t connection, std::string_view bytes) {
   for (size_t end = 0; connection == connection_ && parse_reply(in_, reply, end); end = 0, reply.clear()) {
     in_.erase(0, end);
     context_.tracer.record(context_.time.now(), "{} receives {}", name_, reply);
-    if (!is_calling())
-      on_push ? on_push(reply) : context_.checks->fail("gateway", fmt::format("{} received {} without a command", name_, reply));
+    if (!is_calling() && on_push)
+      on_push(reply);
+    else if (!is_calling())
+      context_.checks->fail("gateway", fmt::format("{} received {} without a command", name_, reply));
     else if (--missing_replies_ == 0)
       std::exchange(then_, nullptr)(reply);
   }

@@ -300,7 +300,10 @@ network::handle network::as_seen_by(uint32_t viewer, uint32_t holder, handle act
 
 void network::on_strand_of(uint32_t index, const std::function<void()>& action) {
   auto& process = *all_[index];
-  process.alive() && !process.roles().empty() ? timeline_.as(*process.roles().front().on, action) : action();
+  if (process.alive() && !process.roles().empty())
+    timeline_.as(*process.roles().front().on, action);
+  else
+    action();
 }
 
 /// Makes one end notice the loss of the connection after a delay.
@@ -555,7 +558,10 @@ void network::arrive(const packet& packet) {
   if (packet.id.is_response() && simulated_proxy::is_proxy(sender))
     simulated_proxy::of(sender).forget_request(packet.receiver->id(), packet.id);
   auto deliver = [&] { packet.receiver->enqueue(std::move(sender), packet.id, std::move(content), nullptr); };
-  trace_.recorder ? trace_.recorder->on_arrival(packet.origin, deliver) : deliver();
+  if (trace_.recorder)
+    trace_.recorder->on_arrival(packet.origin, deliver);
+  else
+    deliver();
 }
 
 } // namespace synod::simulation

@@ -110,7 +110,10 @@ void bitfield(machine& m, arguments args, reply result) {
   for (auto& field : fields) {
     auto old = field.read({bytes.data(), bytes.size()});
     auto next = field.what == bit_field::action::get ? old : field.next_value(old);
-    next ? out.next().integer(field.what == bit_field::action::increment ? *next : old) : out.next().nil();
+    if (next)
+      out.next().integer(field.what == bit_field::action::increment ? *next : old);
+    else
+      out.next().nil();
     if (!next || next == old)
       continue;
     bytes = m.data().grow(args[1], field.offset / 8, (field.offset + field.bits + 7) / 8);

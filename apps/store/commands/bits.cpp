@@ -56,7 +56,10 @@ void bitcount(const machine& m, arguments args, reply result) {
   while (offset < end) {
     uint64_t word = 0;
     auto is_whole = offset % 8 == 0 && end - offset >= 64;
-    is_whole ? void(std::memcpy(&word, bytes.data() + offset / 8, sizeof word)) : void(word = bit_at(bytes, offset));
+    if (is_whole)
+      std::memcpy(&word, bytes.data() + offset / 8, sizeof word);
+    else
+      word = bit_at(bytes, offset);
     count += std::popcount(word);
     offset += is_whole ? 64 : 1;
   }
@@ -80,7 +83,10 @@ void bitpos(const machine& m, arguments args, reply result) {
   for (auto offset = start; offset < end; offset += offset % 8 == 0 && bytes[offset / 8] == (wanted ? '\0' : '\xff') ? 8 : 1)
     if (bit_at(bytes, offset) == (wanted == 1))
       return write_count(offset, result);
-  wanted == 0 && !has_end && start < end ? write_count(end, result) : result.integer(-1); // Zeros follow the string.
+  if (wanted == 0 && !has_end && start < end) // Zeros follow the string.
+    write_count(end, result);
+  else
+    result.integer(-1);
 }
 
 void bitop(machine& m, arguments args, reply result) {
@@ -101,8 +107,10 @@ void bitop(machine& m, arguments args, reply result) {
     };
     if (is_and)
       std::fill(combine(std::bit_and<char>{}), combined.end(), '\0');
+    else if (is_or)
+      combine(std::bit_or<char>{});
     else
-      is_or ? combine(std::bit_or<char>{}) : combine(std::bit_xor<char>{});
+      combine(std::bit_xor<char>{});
   }
   if (size > 0) {
     m.data().put(args[2], combined, 0);

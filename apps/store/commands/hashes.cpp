@@ -23,7 +23,10 @@ void hlen(const machine& m, arguments args, reply result) {
 
 void hget(const machine& m, arguments args, reply result) {
   auto value = value_of_field(m.items(args[1], hash_type), args[2]);
-  value ? result.bulk(*value) : result.nil();
+  if (value)
+    result.bulk(*value);
+  else
+    result.nil();
 }
 
 void hmget(const machine& m, arguments args, reply result) {
@@ -34,8 +37,12 @@ void hmget(const machine& m, arguments args, reply result) {
     m.budget().spend_on_reply(1, values.emplace_back(value_of_field(hash, field)).value_or("").size());
   }
   array_writer out{result, values.size()};
-  for (auto value : values)
-    value ? out.next().bulk(*value) : out.next().nil();
+  for (auto value : values) {
+    if (value)
+      out.next().bulk(*value);
+    else
+      out.next().nil();
+  }
 }
 
 void hexists(const machine& m, arguments args, reply result) {
@@ -76,8 +83,10 @@ void hrandfield(const machine& m, arguments args, reply result) {
   }
   if (options.count)
     write_texts(m, texts, result, options.has_values ? shape::PAIRS : shape::PLAIN);
+  else if (texts.empty())
+    result.nil();
   else
-    texts.empty() ? result.nil() : result.bulk(texts[0]);
+    result.bulk(texts[0]);
 }
 
 void hscan(const machine& m, arguments args, reply result) {

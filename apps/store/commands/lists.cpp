@@ -40,7 +40,10 @@ void llen(const machine& m, arguments args, reply result) {
 void lindex(const machine& m, arguments args, reply result) {
   auto& list = m.items(args[1], list_type);
   auto rank = list.empty() ? std::nullopt : rank_at(integer_in(args[2]), list.size());
-  rank ? result.bulk(list[*rank].value) : result.nil();
+  if (rank)
+    result.bulk(list[*rank].value);
+  else
+    result.nil();
 }
 
 void lrange(const machine& m, arguments args, reply result) {
@@ -193,8 +196,10 @@ void pop(machine& m, arguments args, reply result) {
   auto count = has_count ? count_in(args[2]) : single_element;
   if (collection list{m, args[1], list_type}; !list->empty())
     pop_elements(m, list, IsLeft, count, result);
+  else if (has_count)
+    result.no_array();
   else
-    has_count ? result.no_array() : result.nil();
+    result.nil();
 }
 
 /// Pops from the first list that exists, and replies with its key and the result.

@@ -18,7 +18,10 @@ void zcard(const machine& m, arguments args, reply result) {
 
 void write_score_of(sorted_set set, std::string_view member, reply result) {
   auto score = set.score(member);
-  score ? write_score(*score, result) : result.nil();
+  if (score)
+    write_score(*score, result);
+  else
+    result.nil();
 }
 
 void zscore(const machine& m, arguments args, reply result) {
@@ -51,8 +54,10 @@ void zrandmember(const machine& m, arguments args, reply result) {
     members.push_back(set[rank]);
   if (options.count)
     write_scored(m, members, options.has_values, result);
+  else if (members.empty())
+    result.nil();
   else
-    members.empty() ? result.nil() : result.bulk(members[0].member);
+    result.bulk(members[0].member);
 }
 
 void zscan(const machine& m, arguments args, reply result) {
@@ -120,7 +125,10 @@ void zadd(machine& m, arguments args, reply result) {
       continue;
     if (has_index) {
       auto packed = sorted_set::packed_score(*score);
-      old ? set.replace(found.rank, {key, packed}) : set.insert(found.rank, {key, packed});
+      if (old)
+        set.replace(found.rank, {key, packed});
+      else
+        set.insert(found.rank, {key, packed});
     }
     if (old)
       set.remove(sorted_set::order_key({member, *old}));
@@ -133,10 +141,12 @@ void zadd(machine& m, arguments args, reply result) {
     counted += !old || options.counts_changes;
   }
   set.finish(options.increments ? "zincr" : "zadd");
-  if (options.increments)
-    score ? write_score(*score, result) : result.nil();
-  else
+  if (!options.increments)
     write_count(counted, result);
+  else if (score)
+    write_score(*score, result);
+  else
+    result.nil();
 }
 
 void zrem(machine& m, arguments args, reply result) {

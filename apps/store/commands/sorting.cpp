@@ -158,15 +158,22 @@ std::deque<found_text> sorted_outputs(const machine& m, std::string_view key, co
     for (auto pattern : options.outputs) {
       auto bytes = outputs.emplace_back(look_up_pattern(m, pattern, element)).value_or("").size();
       m.budget().hold(cost::listed_element_bytes + bytes);
-      options.destination ? m.budget().spend(1, cost::search / 4 + bytes * cost::byte) : m.budget().spend_on_reply(1, bytes);
+      if (options.destination)
+        m.budget().spend(1, cost::search / 4 + bytes * cost::byte);
+      else
+        m.budget().spend_on_reply(1, bytes);
     }
   return outputs;
 }
 
 void write_outputs(const std::deque<found_text>& outputs, reply result) {
   array_writer out{result, outputs.size()};
-  for (auto& text : outputs)
-    text ? out.next().bulk(*text) : out.next().nil();
+  for (auto& text : outputs) {
+    if (text)
+      out.next().bulk(*text);
+    else
+      out.next().nil();
+  }
 }
 
 void sort_read_only(const machine& m, arguments args, reply result) {

@@ -112,7 +112,10 @@ collection writable_stream(machine& m, std::string_view key) {
 
 void write_header(collection& stored, const stream::header& header) {
   auto value = stream::pack(header);
-  stored->empty() ? stored.insert(0, {stream::header_key, value}) : stored.replace(0, {stream::header_key, value});
+  if (stored->empty())
+    stored.insert(0, {stream::header_key, value});
+  else
+    stored.replace(0, {stream::header_key, value});
 }
 
 stream::group_state existing_group(stream source, std::string_view key, std::string_view name, std::string_view suffix) {

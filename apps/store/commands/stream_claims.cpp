@@ -57,7 +57,12 @@ public:
     claimed.push_back(id);
   }
 
-  void write_claimed(reply result) const { returns_ids ? write_ids(claimed, result) : write_entries(source_, claimed, result); }
+  void write_claimed(reply result) const {
+    if (returns_ids)
+      write_ids(claimed, result);
+    else
+      write_entries(source_, claimed, result);
+  }
 
   static void write_ids(const std::vector<stream_id>& ids, reply result) {
     array_writer out{result, ids.size()};

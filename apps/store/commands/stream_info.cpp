@@ -24,8 +24,12 @@ void summarize_pending(const machine& m, stream source, std::string_view group, 
   auto pending = source.with_prefix(stream::pending_prefix(group));
   array_writer out{result, 4};
   write_count(pending.size(), out.next());
-  for (auto rank : {pending.first, pending.last - 1})
-    pending.size() == 0 ? out.next().nil() : out.next().bulk(stream::id_in(source.items()[rank].key).text());
+  for (auto rank : {pending.first, pending.last - 1}) {
+    if (pending.size() == 0)
+      out.next().nil();
+    else
+      out.next().bulk(stream::id_in(source.items()[rank].key).text());
+  }
   if (pending.size() == 0)
     return out.next().no_array();
   std::vector<std::pair<std::string_view, size_t>> owners;
@@ -106,11 +110,17 @@ stream described_stream(const machine& m, arguments args) {
 void write_progress(stream source, const stream::group_state& group, array_writer& out) {
   constexpr auto unknown = stream::group_state::unknown;
   out.field("last-delivered-id").bulk(group.last_delivered.text());
-  group.entries_read == unknown ? out.field("entries-read").nil() : out.field("entries-read").integer(group.entries_read);
+  if (group.entries_read == unknown)
+    out.field("entries-read").nil();
+  else
+    out.field("entries-read").integer(group.entries_read);
   auto added = source.read_header().entries_added;
   auto is_exact = added > 0 && group.entries_read != unknown && !source.has_gaps_from(group.last_delivered);
   auto read = is_exact ? group.entries_read : source.entries_until(group.last_delivered);
-  read == unknown ? out.field("lag").nil() : write_count(added - static_cast<uint64_t>(read), out.field("lag"));
+  if (read == unknown)
+    out.field("lag").nil();
+  else
+    write_count(added - static_cast<uint64_t>(read), out.field("lag"));
 }
 
 /// Writes an array with a map of `fields` fields for each group. `write` adds all fields after the name.

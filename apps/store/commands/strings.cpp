@@ -16,7 +16,10 @@ const entry* find_string(const machine& m, std::string_view key) {
 }
 
 void write_value(const entry* stored, reply result) {
-  stored && stored->is_string() ? result.bulk(stored->value()) : result.nil();
+  if (stored && stored->is_string())
+    result.bulk(stored->value());
+  else
+    result.nil();
 }
 
 void put_string(machine& m, std::string_view key, std::string_view value, int64_t expires, std::string_view action = "set") {

@@ -23,7 +23,10 @@ void client_id(local_context& caller, arguments, resp::writer out) {
 }
 
 void client_getname(local_context& caller, arguments, resp::writer out) {
-  caller.client.name.empty() ? out.nil() : out.bulk(caller.client.name);
+  if (caller.client.name.empty())
+    out.nil();
+  else
+    out.bulk(caller.client.name);
 }
 
 void client_setname(local_context& caller, arguments args, resp::writer out) {

@@ -79,8 +79,12 @@ void connection::reply_with(auto write) {
     out.error("ERR the reply is larger than the limit of 60 MiB");
   }
   local_bytes_left_ -= std::min(local_bytes_left_, bytes.size());
-  if (!client_.is_muted())
-    client_.is_subscribed() ? replies_.append(std::move(bytes)) : replies_.add(std::move(bytes));
+  if (!client_.is_muted()) {
+    if (client_.is_subscribed())
+      replies_.append(std::move(bytes));
+    else
+      replies_.add(std::move(bytes));
+  }
 }
 
 // -- modes --------------------------------------------------------------------

@@ -145,7 +145,10 @@ void sentinel_port::change_subscriptions(client& from, std::string_view command,
     from.state.patterns = from.patterns.size();
     out.push(3);
     out.bulk(command);
-    name ? out.bulk(*name) : out.nil();
+    if (name)
+      out.bulk(*name);
+    else
+      out.nil();
     out.integer(static_cast<int64_t>(from.state.channels + from.state.patterns));
   };
   if (names.empty() && subscribed.empty())

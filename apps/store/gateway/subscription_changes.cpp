@@ -73,11 +73,17 @@ std::string subscription_changes::apply(arguments args, std::optional<position> 
     count = all.count_of(client.id, what);
     out.push(3);
     out.bulk(command);
-    name ? out.bulk(*name) : out.nil();
+    if (name)
+      out.bulk(*name);
+    else
+      out.nil();
     out.integer(static_cast<int64_t>(what == channel_kind::shard ? count : client.channels + client.patterns));
   };
   for (auto& name : args.size() > 1 ? std::vector<std::string>(args.begin() + 1, args.end()) : all.names_of(client.id, what)) {
-    from ? all.add(client.id, what, name, *from) : all.remove(client.id, what, name);
+    if (from)
+      all.add(client.id, what, name, *from);
+    else
+      all.remove(client.id, what, name);
     write_confirmation(name);
   }
   if (bytes.empty())

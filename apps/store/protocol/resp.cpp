@@ -347,11 +347,17 @@ void writer::array(size_t size) {
 }
 
 void writer::map(size_t pairs) {
-  version_ >= 3 ? header('%', static_cast<int64_t>(pairs)) : array(2 * pairs);
+  if (version_ >= 3)
+    header('%', static_cast<int64_t>(pairs));
+  else
+    array(2 * pairs);
 }
 
 void writer::set(size_t size) {
-  version_ >= 3 ? header('~', static_cast<int64_t>(size)) : array(size);
+  if (version_ >= 3)
+    header('~', static_cast<int64_t>(size));
+  else
+    array(size);
 }
 
 void writer::verbatim(std::string_view text) {
@@ -364,7 +370,10 @@ void writer::verbatim(std::string_view text) {
 }
 
 void writer::boolean(bool value) {
-  version_ >= 3 ? put(value ? "#t\r\n" : "#f\r\n") : integer(value);
+  if (version_ >= 3)
+    put(value ? "#t\r\n" : "#f\r\n");
+  else
+    integer(value);
 }
 
 void writer::decimal(std::string_view text) {
@@ -388,7 +397,10 @@ void writer::shaped_text(std::string_view text, schema::Reply::Shape shape) {
     return error("ERR the command was performed, but its result is too large for a Redis client; request fewer rows");
   if (version_ < 3 || (shape != kind::BIG_NUMBER && shape != kind::VERBATIM))
     return bulk(text.substr(shape == kind::VERBATIM ? std::min(format_bytes, text.size()) : 0));
-  shape == kind::VERBATIM ? header('=', static_cast<int64_t>(text.size())) : put("(");
+  if (shape == kind::VERBATIM)
+    header('=', static_cast<int64_t>(text.size()));
+  else
+    put("(");
   put(text);
   put("\r\n");
 }
@@ -399,8 +411,10 @@ void writer::elements(capnp::List<schema::Reply>::Reader all, schema::Reply::Sha
     shape = kind::PLAIN;
   if (shape == kind::MAP || shape == kind::NESTED_MAP)
     map(shape == kind::MAP ? all.size() / 2 : all.size());
+  else if (shape == kind::SET)
+    set(all.size());
   else
-    shape == kind::SET ? set(all.size()) : array(shape == kind::PAIRS ? all.size() / 2 : all.size());
+    array(shape == kind::PAIRS ? all.size() / 2 : all.size());
   for (unsigned i = 0; i < all.size(); ++i) {
     if (shape == kind::PAIRS && i % 2 == 0)
       array(2);
@@ -409,8 +423,12 @@ void writer::elements(capnp::List<schema::Reply>::Reader all, schema::Reply::Sha
       continue;
     }
     auto pair = all[i].isArray() ? all[i].getArray() : capnp::List<schema::Reply>::Reader{};
-    for (unsigned part = 0; part < 2; ++part)
-      part < pair.size() ? reply(pair[part]) : nil();
+    for (unsigned part = 0; part < 2; ++part) {
+      if (part < pair.size())
+        reply(pair[part]);
+      else
+        nil();
+    }
   }
 }
 

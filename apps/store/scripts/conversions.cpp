@@ -42,7 +42,10 @@ void push_elements(lua_State* lua, reply_list all, shape meaning) {
       push_reply(lua, all[i].getArray()[1]);
     } else {
       push_reply(lua, all[i]);
-      meaning == shape::SET ? lua_pushboolean(lua, true) : push_reply(lua, all[i + 1]);
+      if (meaning == shape::SET)
+        lua_pushboolean(lua, true);
+      else
+        push_reply(lua, all[i + 1]);
     }
     lua_rawset(lua, -3);
   }
@@ -94,7 +97,10 @@ void write_entries(lua_State* lua, shape meaning, reply result, int depth) {
   for (lua_pushnil(lua); lua_next(lua, -2);) {
     lua_pushvalue(lua, -2);
     write_result(lua, out.next(), depth + 1);
-    meaning == shape::MAP ? write_result(lua, out.next(), depth + 1) : lua_pop(lua, 1);
+    if (meaning == shape::MAP)
+      write_result(lua, out.next(), depth + 1);
+    else
+      lua_pop(lua, 1);
   }
 }
 
@@ -147,7 +153,10 @@ void write_table(lua_State* lua, reply result, int depth) {
     return result.error("ERR reached lua stack limit");
   if (push_field(lua, "map", LUA_TTABLE))
     return write_entries(lua, shape::MAP, result, depth);
-  push_field(lua, "set", LUA_TTABLE) ? write_entries(lua, shape::SET, result, depth) : write_list(lua, result, depth);
+  if (push_field(lua, "set", LUA_TTABLE))
+    write_entries(lua, shape::SET, result, depth);
+  else
+    write_list(lua, result, depth);
 }
 
 } // namespace
@@ -173,7 +182,10 @@ void push_reply(lua_State* lua, schema::Reply::Reader reply) {
   } else if (reply.isArray()) {
     push_elements(lua, reply.getArray(), meaning);
   } else {
-    running->protocol == 3 ? lua_pushnil(lua) : lua_pushboolean(lua, false);
+    if (running->protocol == 3)
+      lua_pushnil(lua);
+    else
+      lua_pushboolean(lua, false);
   }
 }
 

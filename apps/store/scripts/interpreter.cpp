@@ -144,8 +144,12 @@ interpreter::compiled_script interpreter::compile_script(std::string_view code, 
     }
   });
   heap_.release();
-  if (run.stop_error || !run.error.empty())
-    run.stop_error ? refuse_at_limit(run.stop_error) : refuse(run.error);
+  if (run.stop_error || !run.error.empty()) {
+    if (run.stop_error)
+      refuse_at_limit(run.stop_error);
+    else
+      refuse(run.error);
+  }
   compiled.work = left - budget.left();
   return compiled;
 }

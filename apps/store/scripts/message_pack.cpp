@@ -53,17 +53,23 @@ void put_number(double number) {
   auto bits = static_cast<uint64_t>(integer);
   if (std::isnan(number))
     put(float_64, std::bit_cast<uint64_t>(std::numeric_limits<double>::quiet_NaN()), 8);
+  else if (static_cast<double>(integer) != number && static_cast<float>(number) == number)
+    put(float_32, std::bit_cast<uint32_t>(static_cast<float>(number)), 4);
   else if (static_cast<double>(integer) != number)
-    static_cast<float>(number) == number ? put(float_32, std::bit_cast<uint32_t>(static_cast<float>(number)), 4)
-                                         : put(float_64, std::bit_cast<uint64_t>(number), 8);
+    put(float_64, std::bit_cast<uint64_t>(number), 8);
   else if (integer >= -32 && integer < 128)
     put(bits);
+  else if (integer > 0)
+    put_sized(unsigned_8, bits, size_class(bits));
   else
-    integer > 0 ? put_sized(unsigned_8, bits, size_class(bits)) : put_sized(signed_8, bits, size_class(~bits, 1));
+    put_sized(signed_8, bits, size_class(~bits, 1));
 }
 
 void put_count(tag for_few, tag for_many, size_t count) {
-  count < 16 ? put(for_few + count) : put_sized(for_many - 1u, count, std::max(1, size_class(count)));
+  if (count < 16)
+    put(for_few + count);
+  else
+    put_sized(for_many - 1u, count, std::max(1, size_class(count)));
 }
 
 void pack_top(lua_State* lua, int depth);
@@ -99,7 +105,10 @@ void pack_top(lua_State* lua, int depth) {
   auto type = lua_type(lua, -1);
   if (type == LUA_TSTRING) {
     auto text = text_at(lua, -1);
-    text.size() < 32 ? put(short_string + text.size()) : put_sized(string_8, text.size(), size_class(text.size()));
+    if (text.size() < 32)
+      put(short_string + text.size());
+    else
+      put_sized(string_8, text.size(), size_class(text.size()));
     charge(text.size() * price::instruction);
     running->text.append(text);
   } else if (type == LUA_TNUMBER) {
@@ -157,7 +166,10 @@ struct value_reader {
   void push_table(uint64_t count, bool has_keys, int depth) {
     lua_newtable(lua);
     for (uint64_t i = 1; i <= count; ++i) {
-      has_keys ? push_next(depth + 1) : lua_pushnumber(lua, static_cast<double>(i));
+      if (has_keys)
+        push_next(depth + 1);
+      else
+        lua_pushnumber(lua, static_cast<double>(i));
       push_next(depth + 1);
       lua_rawset(lua, -3);
     }

@@ -377,12 +377,18 @@ layout::value* synod_metered_luaH_set(lua_State* lua, layout::table* table, cons
 }
 
 const layout::value* synod_metered_luaH_getnum(layout::table* table, int key) {
-  key > 0 && key <= table->array_size ? charge(price::lookup) : charge_lookup(*table, number_value(key));
+  if (key > 0 && key <= table->array_size)
+    charge(price::lookup);
+  else
+    charge_lookup(*table, number_value(key));
   return luaH_getnum(table, key);
 }
 
 layout::value* synod_metered_luaH_setnum(lua_State* lua, layout::table* table, int key) {
-  key > 0 && key <= table->array_size ? charge(price::lookup) : charge_lookup(*table, number_value(key));
+  if (key > 0 && key <= table->array_size)
+    charge(price::lookup);
+  else
+    charge_lookup(*table, number_value(key));
   return charge_growth(*table, number_value(key), [=] { return luaH_setnum(lua, table, key); });
 }
 

@@ -66,7 +66,10 @@ public:
     auto [at, size] = captures_[number];
     if (size == unfinished)
       luaL_error(lua_, "unfinished capture");
-    size == only_position ? lua_pushinteger(lua_, static_cast<lua_Integer>(at + 1)) : push_text(lua_, text_.substr(at, size));
+    if (size == only_position)
+      lua_pushinteger(lua_, static_cast<lua_Integer>(at + 1));
+    else
+      push_text(lua_, text_.substr(at, size));
   }
   /// Returns the number of pushed values.
   int push_captures(int at_least = 1) const {

@@ -28,7 +28,10 @@ bool answer_gateway_command(machine& m, arguments args, reply result) {
     out.next().bulk(std::to_string(m.now() / 1000));
     out.next().bulk(std::to_string(m.now() % 1000 * 1000));
   } else if (!is_select) {
-    args.size() == 1 ? result.status("PONG") : result.bulk(args[1]);
+    if (args.size() == 1)
+      result.status("PONG");
+    else
+      result.bulk(args[1]);
   } else if (auto problem = check_database_index(args[1], database_count)) {
     result.error(*problem);
   } else {
@@ -120,7 +123,10 @@ void clear_answer(script_run& run) {
   if (found->spec.access == command_spec::write && is_too_full_for(*found, run))
     return result.error(errors::out_of_memory);
   auto perform = [&] { run.target->perform_in_transaction(*found, args, result); };
-  found->is_long ? outside_of_lua(std::cref(perform)) : perform();
+  if (found->is_long)
+    outside_of_lua(std::cref(perform));
+  else
+    perform();
 }
 
 // -- the functions ------------------------------------------------------------

@@ -230,7 +230,10 @@ int seed_random(lua_State* lua) {
 
 /// Sets a function in the table on top. Null removes the field.
 void set_function(lua_State* lua, const char* name, lua_CFunction function) {
-  function ? lua_pushcfunction(lua, function) : lua_pushnil(lua);
+  if (function)
+    lua_pushcfunction(lua, function);
+  else
+    lua_pushnil(lua);
   lua_setfield(lua, -2, name);
 }
 

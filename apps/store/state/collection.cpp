@@ -28,7 +28,10 @@ void collection::erase(size_t first, size_t last) {
 
 bool collection::put(item added) {
   auto found = (*this)->find(added.key);
-  found.value ? replace(found.rank, added) : insert(found.rank, added);
+  if (found.value)
+    replace(found.rank, added);
+  else
+    insert(found.rank, added);
   return !found.value;
 }
 

@@ -31,7 +31,10 @@ void reply_or_refuse(reply result, work_budget& budget, auto perform, store_tran
   } catch (const refusal& error) {
     constexpr uint64_t exception_cost = 4096;
     // Whatever the command has written stays in the message, so it must stay in the reply's budget.
-    result.taken() == taken ? result.error(error.text) : result.replace_by_error(error.text.c_str(), result.taken());
+    if (result.taken() == taken)
+      result.error(error.text);
+    else
+      result.replace_by_error(error.text.c_str(), result.taken());
     budget.count(exception_cost);
     if (transaction && error.is_at_limit)
       transaction->abort(error.text);
@@ -209,7 +212,10 @@ std::optional<std::string> machine::finish_transaction() {
 
 void machine::warn(std::string text) {
   text += " user=" + excerpt(caller_.user());
-  transaction_ ? transaction_->add_warning(std::move(text)) : batch_.warn(text);
+  if (transaction_)
+    transaction_->add_warning(std::move(text));
+  else
+    batch_.warn(text);
 }
 
 /// Clients retry a call that takes long, and each retry would waste the same time. The restriction makes them fail quickly,
@@ -293,7 +299,10 @@ void machine::perform_in_transaction(const command& found, arguments args, reply
     reply_or_refuse(
       result, budget_, [&] { with_budget_of(found, used, [&] { perform(found, args, result); }); }, &*transaction_);
   };
-  found.is_scripting&& found.apply ? perform_or_abort() : budget_.limit_command(!found.apply, perform_or_abort);
+  if (found.is_scripting && found.apply)
+    perform_or_abort();
+  else
+    budget_.limit_command(!found.apply, perform_or_abort);
   if (found.apply)
     transaction_->check_memory(*this);
 }
@@ -324,7 +333,10 @@ void machine::query(arguments args, reply result, const context&) const {
     limit_use used;
     with_budget_of(found, used, [&] {
       budget_.spend(args.size(), cost::argument);
-      found.query ? read(found, args, result) : result.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
+      if (found.query)
+        read(found, args, result);
+      else
+        result.error("ERR '" + lower_case(args[0]) + "' is not a read-only command");
     });
   });
   selected_ = 0;

@@ -295,7 +295,10 @@ void store::clear() {
   undo_log::cleared all{std::exchange(shards_, make_shards()), std::exchange(deadlines_, {}), std::exchange(size_, 0),
                         std::exchange(bytes_, 0)};
   constexpr size_t empty_shard_bytes = 40;
-  undo_.is_open() ? undo_.add(std::move(all), shard_count * empty_shard_bytes) : garbage_.add(std::move(all));
+  if (undo_.is_open())
+    undo_.add(std::move(all), shard_count * empty_shard_bytes);
+  else
+    garbage_.add(std::move(all));
 }
 
 void store::remove(const location& where) {
@@ -310,7 +313,10 @@ void store::remove(const location& where) {
   bytes_ -= footprint(*removed);
   if (listener_)
     listener_->on_removed(*removed, expired(*removed));
-  undo_.is_open() ? undo_.add(undo_log::entry_removed{std::move(removed)}, 0) : garbage_.add(std::move(removed));
+  if (undo_.is_open())
+    undo_.add(undo_log::entry_removed{std::move(removed)}, 0);
+  else
+    garbage_.add(std::move(removed));
 }
 
 // -- undoing ------------------------------------------------------------------

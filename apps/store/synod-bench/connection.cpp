@@ -214,7 +214,10 @@ void connection::lose(const std::string& why) {
       self->connect_later();
   });
   auto what = name_ + ": " + why;
-  is_lost ? owner_.on_lost(what, lost) : owner_.on_unreachable(what);
+  if (is_lost)
+    owner_.on_lost(what, lost);
+  else
+    owner_.on_unreachable(what);
 }
 
 void connection::connect_later() {

@@ -134,7 +134,10 @@ void load::fail(const std::string& why) {
 /// Handles SIGINT and SIGTERM. The first signal during the measurement waits for commands in flight; any other stops at once.
 void load::stop() {
   results_.interrupted |= phase_ != phase::ending;
-  is_measuring() ? begin(phase::ending) : uv_stop(&loop_);
+  if (is_measuring())
+    begin(phase::ending);
+  else
+    uv_stop(&loop_);
 }
 
 void load::end_measurement() {

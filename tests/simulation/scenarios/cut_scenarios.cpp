@@ -21,9 +21,12 @@ void cut_off(scripted_cluster& cluster, node victim, direction blocked = directi
   for (node other = 0; other < cluster.context.drawn.initial_config->nodes.size(); ++other)
     if (other != victim && blocked == direction::both)
       cluster.cut(victim, other, true);
-    else if (other != victim)
-      blocked == direction::outgoing ? cluster.context.net->cut(victim, other, true)
-                                     : cluster.context.net->cut(other, victim, true);
+    else if (other != victim) {
+      if (blocked == direction::outgoing)
+        cluster.context.net->cut(victim, other, true);
+      else
+        cluster.context.net->cut(other, victim, true);
+    }
 }
 
 void heal(scripted_cluster& cluster, node victim) {

@@ -61,8 +61,12 @@ void await_write(scripted_cluster& cluster, node at, duration limit) {
 
 void isolate(scripted_cluster& cluster, node at, bool is_cut) {
   for (node other = 0; other < 3; ++other)
-    if (other != at)
-      is_cut ? cluster.cut(at, other) : cluster.repair(at, other);
+    if (other != at) {
+      if (is_cut)
+        cluster.cut(at, other);
+      else
+        cluster.repair(at, other);
+    }
 }
 
 // -- failures -----------------------------------------------------------------------

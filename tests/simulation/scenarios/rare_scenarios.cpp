@@ -139,7 +139,10 @@ void first_write_is_torn(scripted_cluster& cluster) {
   victim.disk().behaviour().torn = true;
   for (int cuts = 0; victim.cuts() < 2; ++cuts) {
     cluster.check(cuts < 1000, "some power cuts tear a write");
-    victim.cuts() == 0 ? cluster.terminate(witness) : cluster.kill(witness);
+    if (victim.cuts() == 0)
+      cluster.terminate(witness);
+    else
+      cluster.kill(witness);
     cluster.start(witness);
     victim.disk_jobs.on_next_write = [&victim] { victim.stop(simulated_host::stop_mode::power); };
     for (int writes = 0; victim.alive(); ++writes) {

@@ -201,7 +201,10 @@ void new_member_needs_snapshots(scripted_cluster& cluster) {
 void crash_loop(scripted_cluster& cluster) {
   auto restart = [&](node at, bool crashes) {
     for (int i = 0; i < 5; ++i) {
-      crashes ? cluster.kill(at) : cluster.terminate(at);
+      if (crashes)
+        cluster.kill(at);
+      else
+        cluster.terminate(at);
       cluster.start(at);
       cluster.wait(3s);
     }

@@ -75,7 +75,10 @@ void sentinel_client::on_bytes(uint64_t id, std::string_view bytes) {
       on_closed(current_);
   } else if (auto reply = first_reply_as_text(from.received += bytes)) {
     from.received.clear();
-    from.use == purpose::lookup ? on_lookup(*reply) : on_write(*reply);
+    if (from.use == purpose::lookup)
+      on_lookup(*reply);
+    else
+      on_write(*reply);
   }
 }
 

@@ -146,19 +146,28 @@ void move_leader(scripted_cluster& cluster, node to) {
 
 /// As with TCP, the messages of other nodes arrive after the repair.
 void hold_messages(scripted_cluster& cluster, node victim, bool on) {
-  for (auto other : {(victim + 1) % 3, (victim + 2) % 3})
-    on ? cluster.cut(victim, other, true) : cluster.repair(victim, other);
+  for (auto other : {(victim + 1) % 3, (victim + 2) % 3}) {
+    if (on)
+      cluster.cut(victim, other, true);
+    else
+      cluster.repair(victim, other);
+  }
 }
 
 void lose_packets(scripted_cluster& cluster, node victim, bool on) {
   hold_messages(cluster, victim, on);
   cluster.context.connections->suspend(victim, on);
-  on ? cluster.context.net->cut(victim, cluster.client_index(), true)
-     : cluster.context.net->repair(victim, cluster.client_index());
+  if (on)
+    cluster.context.net->cut(victim, cluster.client_index(), true);
+  else
+    cluster.context.net->repair(victim, cluster.client_index());
 }
 
 void suspend(scripted_cluster& cluster, node victim, bool on) {
-  on ? cluster.host(victim).suspend() : cluster.host(victim).pause(false);
+  if (on)
+    cluster.host(victim).suspend();
+  else
+    cluster.host(victim).pause(false);
 }
 
 void freeze(scripted_cluster& cluster, node victim, bool on) {

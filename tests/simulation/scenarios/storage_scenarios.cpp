@@ -228,7 +228,10 @@ void crash_during_load(scripted_cluster& cluster) {
     cluster.wait_until("the load ends", 1s, [&] { return !host.disk().plugged() || !is_loading(); });
     if (host.disk().plugged())
       break;
-    operations % 2 == 0 ? cluster.cut_power(victim) : cluster.kill(victim);
+    if (operations % 2 == 0)
+      cluster.cut_power(victim);
+    else
+      cluster.kill(victim);
     cluster.start(victim);
   }
   host.disk().cancel_unplug();

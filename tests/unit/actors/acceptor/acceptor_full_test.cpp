@@ -141,7 +141,10 @@ TEST_CASE_FIXTURE(fixture, "without disk space, an acceptor fills its existing s
   }
   SUBCASE("the acceptor can restart repeatedly") {
     for (int i = 0; i < 10; ++i) {
-      i % 2 == 0 ? restart() : crash_and_restart();
+      if (i % 2 == 0)
+        restart();
+      else
+        crash_and_restart();
       CHECK(ask_highest()->getSlot() == next - 1);
     }
   }

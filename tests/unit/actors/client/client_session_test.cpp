@@ -34,7 +34,10 @@ struct outcomes : recipient {
 message<schema::Opened> opened(uint64_t number, uint64_t session) {
   builder<schema::Opened> built;
   built->setNumber(number);
-  session ? built->setSession(session) : built->setRefused();
+  if (session)
+    built->setSession(session);
+  else
+    built->setRefused();
   return built.finish();
 }
 

@@ -100,8 +100,12 @@ TEST_CASE_FIXTURE(leader_fixture, "each commander has its own backoff for remind
     vote(0, mine, {slot});
     vote(1, mine, {slot});
     ask_for_copies(acceptors[2], 2);
-    while (has_p2a(2))
-      p2a(2)->getSlot() == 1 ? ++first : ++others;
+    while (has_p2a(2)) {
+      if (p2a(2)->getSlot() == 1)
+        ++first;
+      else
+        ++others;
+    }
   }
   CHECK(first == 4); // After about 0.2, 0.6, 1.4 and 3 s; the next one is due 2 s later.
   CHECK(others == 41);

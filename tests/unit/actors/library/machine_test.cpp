@@ -100,8 +100,10 @@ TEST_CASE("a Redis client reads the largest unsigned number from rules 2 on, and
     auto received = [&](uint16_t rules, int protocol) {
       builder<schema::Reply> output;
       machine_context at{.rules = rules};
-      is_read ? subject->query(std::vector<std::string_view>{"read", ""}, reply{*output}, at)
-              : subject->apply(std::vector<std::string_view>{"write"}, reply{*output}, at);
+      if (is_read)
+        subject->query(std::vector<std::string_view>{"read", ""}, reply{*output}, at);
+      else
+        subject->apply(std::vector<std::string_view>{"write"}, reply{*output}, at);
       CHECK((encoding::from_reply<numbers>(value_of(output->asReader())) == extremes{}.query({})));
       std::string bytes;
       resp::writer{bytes, protocol}.reply(output->asReader());

@@ -22,8 +22,12 @@ struct snapshot_fixture : replica_fixture {
 
   /// Decides all remaining slots below `end`, with a kilobyte each.
   void decide_below(slot_number end) {
-    for (; next < end; ++next)
-      next == 1 ? open(true) : decide(next, {set_request(next - 1, "k" + std::to_string(next % 3), std::string(1000, 'x'))});
+    for (; next < end; ++next) {
+      if (next == 1)
+        open(true);
+      else
+        decide(next, {set_request(next - 1, "k" + std::to_string(next % 3), std::string(1000, 'x'))});
+    }
   }
 
   message<schema::Durable> last_durable(probe& acceptor) {

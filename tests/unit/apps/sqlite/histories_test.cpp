@@ -136,8 +136,12 @@ int compare_histories(unsigned seed, uint16_t rules) {
     for (auto* other : {&restarted, &restored})
       REQUIRE(apply(*other, command) == result);
     restarted.read(random.make("<read>"));
-    if (auto choice = random.below(6); choice < 2)
-      choice == 0 ? restarted.restart() : restarted.commit();
+    if (auto choice = random.below(6); choice < 2) {
+      if (choice == 0)
+        restarted.restart();
+      else
+        restarted.commit();
+    }
     if (random.below(20) == 0)
       restored.restore();
     auto expected = uncommitted.chunks();

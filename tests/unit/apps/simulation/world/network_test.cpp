@@ -39,8 +39,10 @@ public:
     set_down_handler([this](const caf::down_msg&) { ++seen_.lost_workers; });
     return {[this](const peer& change) {
               if (change.role == "acceptor" && change.handle && change.node != own_)
-                actors_.spawn<caf::actor>(this, change.node, "worker", {},
-                                          [this](auto hired) { hired ? employ(*hired) : void(); });
+                actors_.spawn<caf::actor>(this, change.node, "worker", {}, [this](auto hired) {
+                  if (hired)
+                    employ(*hired);
+                });
             },
             [this](tick_atom, const caf::actor& hired) { ask(hired); }};
   }
@@ -49,7 +51,10 @@ private:
   void employ(const caf::actor& hired) {
     seen_.direct_handles += dynamic_cast<worker*>(caf::actor_cast<caf::abstract_actor*>(hired)) != nullptr;
     monitor(hired);
-    seen_.sends_unregistered ? send(hired, unregistered{}) : ask(hired);
+    if (seen_.sends_unregistered)
+      send(hired, unregistered{});
+    else
+      ask(hired);
   }
 
   void ask(const caf::actor& hired) {

@@ -63,7 +63,10 @@ TEST_CASE("a transaction with too large a reply changes nothing, even where no c
         x.subject.begin_transaction({});
         for (int i = 0; i <= reads; ++i) {
           auto* line = i < reads ? read : "LPOP list";
-          has_client ? void(x(line)) : x.apply_silently(line);
+          if (has_client)
+            x(line);
+          else
+            x.apply_silently(line);
         }
         CHECK(x.subject.end_transaction().has_value() == (reads == 8));
         CHECK(x("LLEN list") == (reads == 8 ? ":1" : ":0"));
