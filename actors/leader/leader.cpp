@@ -223,7 +223,7 @@ void leader::step_down(paxos_event::kind cause) {
   if (auto* leading = std::get_if<active>(&state_)) {
     elections_.note_decided_below(leading->decided.below());
     for_successor_ = slots_without_all_votes(*leading);
-    send_leased(leading->lease.withdraw()); // Local reads must stop before the acceptors release the lease.
+    send_leased(leading->lease.withdraw()); // Leased reads must stop before the acceptors release the lease.
     send_ask_lease(leading->lease.release());
   }
   state_ = passive{};

@@ -67,9 +67,9 @@ message<schema::Leased> lease_service::change_to(lease::time until, slot_number 
   if (until == published_until_ && (until.count() == 0 || free_slot == published_free_slot_))
     return {};
   if (published_until_.count() == 0)
-    events_.changed("allowing local reads", "the lease is held", {{"ballot", ballot_}});
+    events_.changed("allowing leased reads", "the lease is held", {{"ballot", ballot_}});
   else if (until.count() == 0)
-    events_.changed("forbidding local reads", "the lease has ended, or the leader cannot decide slots", {{"ballot", ballot_}});
+    events_.changed("forbidding leased reads", "the lease has ended, or the leader cannot decide slots", {{"ballot", ballot_}});
   published_until_ = until;
   published_free_slot_ = free_slot;
   builder<schema::Leased> leased;

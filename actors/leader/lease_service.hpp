@@ -32,11 +32,11 @@ public:
   /// Reports an event if the lease has ended since the last call.
   void report_end(undecided_slots slots);
 
-  /// Returns the expiry time if it has changed. Local reads wait for all slots below `free_slot`.
+  /// Returns the expiry time if it has changed. Leased reads wait for all slots below `free_slot`.
   message<schema::Leased> publish(undecided_slots slots, slot_number free_slot);
-  /// Raises the published free slot. Send the result before the p2a, so that local reads see every slot that may be decided.
+  /// Raises the published free slot. Send the result before the p2a, so that leased reads see every slot that may be decided.
   message<schema::Leased> raise_limit(slot_number free_slot);
-  /// Forbids local reads until the next `publish`.
+  /// Forbids leased reads until the next `publish`.
   message<schema::Leased> withdraw() { return change_to(lease::time{0}, 0); }
   /// Call when the local replica connects or disconnects.
   void forget_published() { published_until_ = {}; }
@@ -50,7 +50,7 @@ private:
   ballot ballot_;
   uint64_t configuration_;
   lease grants_;
-  lease::time published_until_{0}; // 0: local reads are forbidden
+  lease::time published_until_{0}; // 0: leased reads are forbidden
   slot_number published_free_slot_ = 0;
   bool was_logged_ = false;
   bool was_held_ = false; // at the last `report_end`

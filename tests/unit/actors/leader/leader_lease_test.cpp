@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(fixture, "a leader holds the lease when each quorum of promise
   CHECK(holds());
   CHECK(std::string{status("lease").getText().cStr()} == "held");
   CHECK(outside->logged().find("holds the lease") != std::string::npos);
-  CHECK(outside->reported("leader is now allowing local reads"));
+  CHECK(outside->reported("leader is now allowing leased reads"));
 }
 
 TEST_CASE_FIXTURE(fixture, "the time of a lease runs from the request, not from the grant") {
