@@ -6,10 +6,9 @@
 #include "synod/apps/sqlite/dump.hpp"
 #include "synod/apps/sqlite/file_system.hpp"
 #include "synod/apps/sqlite/local_time.hpp"
-#include "synod/apps/sqlite/query_limit.hpp"
+#include "synod/apps/sqlite/statement_limit.hpp"
 #include "synod/apps/sqlite/statements.hpp"
 #include "synod/apps/sqlite/tables.hpp"
-#include "synod/apps/sqlite/write_limit.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -37,6 +36,24 @@ auto or_fail(std::optional<storage_failure>& failure, Use use) try {
   throw;
 }
 
+/// The meaning of a statement's error.
+enum class error_case {
+  limit_reached, ///< see `statement_limit`
+  search_table_in_use,
+  wrong_search_index,
+  no_rowids,
+  failed_statement, ///< SQLite has undone exactly the statement, so the user's code may continue
+  failed_write,     ///< SQLite may have left half of the statement, or has undone more than the statement
+  failed_storage,   ///< other replicas may have another result
+};
+
+enum class write_outcome {
+  succeeded,
+  failed,           ///< its savepoint undoes it
+  lost_transaction, ///< on all replicas; the earlier uncommitted writes must be performed again
+  stopped,          ///< by its limit, on this replica; likewise
+};
+
 } // namespace
 
 /// One transaction is always open, from a commit to the next. Each write is a savepoint within it. A reader has only one
@@ -49,9 +66,12 @@ public:
     : directory_{fs::absolute(directory)}, options_{options}, failure_{failure}, varies_order_{varies_order}, waited_{waited} {
     local_time::install();
     sqlite3_limit(connection_.get(), SQLITE_LIMIT_LENGTH, max_value_bytes);
-    file_system_.on_read = [this] { query_limit_ ? query_limit_->on_read() : void(); };
+    file_system_.on_read = [this] {
+      if (limit_)
+        limit_->on_read();
+    };
     statements_.before_statement = [this] { // A short statement never calls the progress handler.
-      if (query_limit_ ? query_limit_->is_reached() : write_limit_ && write_limit_->is_reached())
+      if (limit_ && limit_->is_reached())
         throw native_error{"interrupted", SQLITE_INTERRUPT};
     };
     if (is_reader()) { // BEGIN alone pins nothing.
@@ -126,7 +146,7 @@ public:
   void enclose(step& at, bool is_write, const std::function<void()>& command) {
     struct context_scope {
       open_database& self;
-      ~context_scope() { self.rules_.random_source = nullptr, self.is_writing_ = false, self.query_limit_.reset(); }
+      ~context_scope() { self.rules_.random_source = nullptr, self.is_writing_ = false, self.limit_.reset(); }
     } scope{*this};
     const local_time zone{options_, {at.rules, at.version}, has_used_host_zone_};
     has_used_host_zone_ &= at.rules < 2;
@@ -137,8 +157,8 @@ public:
     if (is_write)
       return write(command, at.attempt);
     or_fail(failure_, [this] { read_schema_.run(); }); // After an interrupt, SQLite would keep a part of the statistics.
-    query_limit_.emplace(connection_, file_system_, options_.max_query_time, waited_.value_or(time_since_first_read(at.attempt)),
-                         at.attempt);
+    limit_ = std::make_unique<query_limit>(connection_, file_system_, options_.max_query_time,
+                                           waited_.value_or(time_since_first_read(at.attempt)), at.attempt);
     command();
   }
 
@@ -146,13 +166,13 @@ public:
     file_system_.has_failed_write = false;
     return statements_.run(sql, values, is_writing_, on_row);
   } catch (const native_error& error) {
-    classify(error);
+    report(error);
   }
 
   void allow_recursion(uint64_t steps) { statements_.allow_recursion(steps); }
   void allow_time(std::optional<std::chrono::milliseconds> time = std::nullopt) {
-    if (write_limit_)
-      write_limit_->allow_time(time);
+    if (limit_)
+      limit_->allow_time(time);
   }
   /// Throws the error of a failed migration. The user's code must not keep half of that.
   [[noreturn]] void fail_migration(int64_t number, const sql_error& error) {
@@ -191,32 +211,60 @@ private:
     return pages >= min_pages;
   }
 
-  /// Throws the user's exception for an error of a statement, or else the `native_error`, which stops this replica.
-  [[noreturn]] void classify(const native_error& error) {
-    if (attempt_ && attempt_->is_stopped() && !error.is_damage()) // SQLite may report an interrupt as another error.
-      throw sql_error{"the write is being undone", SQLITE_INTERRUPT};
+  /// The first case that applies counts.
+  error_case classify(const native_error& error) const {
     auto has_transaction = connection_.is_in_transaction();
-    auto is_in_use = error.code == SQLITE_ABORT || error.primary_code() == SQLITE_LOCKED;
-    if ((error.code == SQLITE_CORRUPT_VTAB || is_in_use) && has_transaction) {
-      // A wrong 'delete' causes this on all replicas, and a broken disk on one. Replicas compare their counts of such exceptions.
-      const char* text = is_in_use
-                           ? "the statement changes a table that FTS5 is still reading"
-                           : "an index of FTS5 does not match its content; check the triggers, and use FTS5's command 'rebuild'";
-      is_writing_ ? statements_.fail_command(std::make_exception_ptr(std::runtime_error{text}))
-                  : throw sql_error{text, error.code};
+    if (attempt_ && attempt_->is_stopped() && !error.is_damage()) // SQLite may report an interrupt as another error.
+      return error_case::limit_reached;
+    if (has_transaction && (error.code == SQLITE_ABORT || error.primary_code() == SQLITE_LOCKED))
+      return error_case::search_table_in_use;
+    if (has_transaction && error.code == SQLITE_CORRUPT_VTAB)
+      return error_case::wrong_search_index;
+    if (!is_writing_ && (!has_transaction || error.is_damage()))
+      return error_case::failed_storage;
+    if (!is_writing_)
+      return limit_ && error.code == SQLITE_INTERRUPT ? error_case::limit_reached : error_case::failed_statement;
+    if (error.code == SQLITE_FULL && !file_system_.has_failed_write)
+      return error_case::no_rowids;
+    if (error.code == SQLITE_TOOBIG || (error.code == SQLITE_INTERRUPT && statements_.has_recursion_budget()))
+      return error_case::failed_write;
+    if (!error.is_deterministic())
+      return error_case::failed_storage;
+    return has_transaction ? error_case::failed_statement : error_case::failed_write;
+  }
+
+  /// Throws the user's exception for an error of a statement, or else the `native_error`, which stops this replica.
+  [[noreturn]] void report(const native_error& error) {
+    switch (classify(error)) {
+      case error_case::limit_reached:
+        throw sql_error{limit_->reason(), SQLITE_INTERRUPT};
+      case error_case::search_table_in_use:
+        report_search_error("the statement changes a table that FTS5 is still reading", error);
+      case error_case::wrong_search_index:
+        report_search_error("an index of FTS5 does not match its content; check the triggers, and use FTS5's command 'rebuild'",
+                            error);
+      case error_case::no_rowids:
+        fail_write(sql_error{"a table with AUTOINCREMENT has no rowids left", error.code});
+      case error_case::failed_write:
+        fail_write(sql_error{error.what(), error.code});
+      case error_case::failed_statement:
+        throw sql_error{error.what(), error.code};
+      case error_case::failed_storage:
+        break;
     }
-    auto is_interrupt = error.code == SQLITE_INTERRUPT;
-    if (!is_writing_ && has_transaction && !error.is_damage())
-      throw sql_error{query_limit_ && is_interrupt ? query_limit_->reason() : error.what(), error.code};
-    auto lacks_rowids = error.code == SQLITE_FULL && !file_system_.has_failed_write;
-    auto is_limit = lacks_rowids || (is_interrupt && statements_.has_recursion_budget()) || error.code == SQLITE_TOOBIG;
-    if (!is_writing_ || !(is_limit || error.is_deterministic()))
-      throw error;
-    const sql_error reported{lacks_rowids ? "a table with AUTOINCREMENT has no rowids left" : error.what(), error.code};
-    has_lost_transaction_ = !has_transaction;
-    if (is_limit || !has_transaction) // SQLite may have left half of the statement, or has undone more than the statement.
-      statements_.fail_command(std::make_exception_ptr(reported));
-    throw reported;
+    throw error;
+  }
+
+  /// A wrong 'delete' causes this on all replicas, and a broken disk on one. Replicas compare their counts of such exceptions.
+  [[noreturn]] void report_search_error(const char* text, const native_error& error) {
+    if (is_writing_)
+      statements_.fail_command(std::make_exception_ptr(std::runtime_error{text}));
+    throw sql_error{text, error.code};
+  }
+
+  [[noreturn]] void fail_write(const sql_error& error) {
+    has_lost_transaction_ = !connection_.is_in_transaction();
+    statements_.fail_command(std::make_exception_ptr(error));
   }
 
   /// `attempt` is null under rules 1, and in a redo.
@@ -224,11 +272,20 @@ private:
     connection_.check_transaction(); // The savepoint would start a transaction of its own.
     or_fail(failure_, [this] { savepoint_.run(); });
     is_writing_ = true;
-    if ((attempt_ = attempt)) {
+    auto thrown = run_write(command, attempt);
+    or_fail(failure_, [&] { end_write(outcome_of_write(attempt, thrown), thrown); });
+    if (thrown)
+      std::rethrow_exception(thrown);
+  }
+
+  /// Returns the exception of the command, or null.
+  std::exception_ptr run_write(const std::function<void()>& command, machine_attempt* attempt) {
+    if (attempt) {
       if (!usage_ || usage_->attempt != attempt->number())
         usage_.emplace(*attempt, directory_, options_.max_write_time);
-      write_limit_.emplace(connection_, *attempt, *usage_);
+      limit_ = std::make_unique<write_limit>(connection_, *attempt, *usage_);
     }
+    attempt_ = attempt;
     std::exception_ptr thrown;
     try {
       command();
@@ -237,16 +294,22 @@ private:
     } catch (...) {
       thrown = statements_.late_error() ? statements_.late_error() : std::current_exception();
     }
-    write_limit_.reset();
-    if (attempt_ = nullptr; attempt && attempt->is_stopped())
-      or_fail(failure_, [this] { undo_stopped_write(); });
-    or_fail(failure_, [&] { end_write(thrown); });
-    if (thrown)
-      std::rethrow_exception(thrown);
+    limit_.reset();
+    attempt_ = nullptr;
+    return thrown;
+  }
+
+  write_outcome outcome_of_write(const machine_attempt* attempt, const std::exception_ptr& thrown) const {
+    if (attempt && attempt->is_stopped())
+      return write_outcome::stopped;
+    // FTS5 can keep the terms of an undone table, and write them later. Only the end of the transaction discards them.
+    if (has_lost_transaction_ || (thrown && statements_.may_have_changed_search_tables()))
+      return write_outcome::lost_transaction;
+    return thrown ? write_outcome::failed : write_outcome::succeeded;
   }
 
   void complete_write() try { statements_.complete_write(); } catch (const native_error& error) {
-    classify(error);
+    report(error);
   }
 
   void restart_transaction(bool frees_space) {
@@ -263,7 +326,6 @@ private:
   [[noreturn]] void undo_stopped_write() {
     constexpr size_t max_sql_bytes = 300;
     auto sql = statements_.latest_sql();
-    has_lost_transaction_ = false;
     restart_transaction(true);
     auto text = "its last statement was: " + excerpt(sql, max_sql_bytes);
     std::ranges::replace_if(
@@ -285,13 +347,15 @@ private:
     return "";
   }
 
-  void end_write(const std::exception_ptr& thrown) {
-    // FTS5 can keep the terms of an undone table, and write them later. Only the end of the transaction discards them.
-    if (std::exchange(has_lost_transaction_, false) || (thrown && statements_.may_have_changed_search_tables())) {
+  void end_write(write_outcome outcome, const std::exception_ptr& thrown) {
+    has_lost_transaction_ = false;
+    if (outcome == write_outcome::stopped)
+      undo_stopped_write();
+    if (outcome == write_outcome::lost_transaction) {
       restart_transaction(false);
       throw transaction_lost{thrown};
     }
-    if (thrown)
+    if (outcome == write_outcome::failed)
       undo_.run();
     release_.run();
     statements_.end_write();
@@ -303,8 +367,7 @@ private:
   std::optional<storage_failure>& failure_;
   bool varies_order_;
   std::optional<std::chrono::milliseconds> waited_;
-  std::optional<query_limit> query_limit_; // during a query
-  std::optional<write_limit> write_limit_; // during a write that has `attempt_`
+  std::unique_ptr<statement_limit> limit_; // during a query, and during a write that has `attempt_`
   std::optional<write_limit::usage> usage_;
   machine_attempt* attempt_ = nullptr;
   uint64_t reading_attempt_ = 0; // the latest transaction with a query
