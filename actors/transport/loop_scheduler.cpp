@@ -119,7 +119,8 @@ loop_scheduler::~loop_scheduler() {
 
 void loop_scheduler::start() {
   activity_.warn = [this](const std::string& warning) { warn(warning); };
-  watchdog_.emplace(activity_);
+  watchdog_ = std::make_shared<watchdog>();
+  blocked_loop_check_.emplace(watchdog_, activity_);
   thread_ = std::thread{[this] {
     ::pthread_setname_np(::pthread_self(), "synod.loop");
     run();
@@ -132,7 +133,7 @@ void loop_scheduler::stop() {
   stop_actors();
   post(loop_task{[this] { ended_ = true; }});
   thread_.join();
-  watchdog_.reset();
+  blocked_loop_check_.reset();
   clock_.stop();
   auto left = std::exchange(ready_, {});
   // Destroyed outside the lock: a task may hold the last reference to an actor, whose down messages need the lock.

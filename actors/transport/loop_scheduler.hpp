@@ -1,9 +1,9 @@
 // The event loop that runs all actors and sockets of a process in one thread.
 #pragma once
 
+#include "synod/actors/transport/blocked_loop_check.hpp"
 #include "synod/actors/transport/disk_ring.hpp"
 #include "synod/actors/transport/loop_clock.hpp"
-#include "synod/actors/transport/loop_watchdog.hpp"
 #include "synod/messages/status.hpp"
 
 #include <caf/all.hpp>
@@ -71,6 +71,8 @@ public:
   // In the loop:
   uv_loop_t& loop() { return loop_; }
   loop_activity& activity() { return activity_; }
+  /// Requires a started scheduler.
+  const std::shared_ptr<watchdog>& shared_watchdog() const { return watchdog_; }
   disk_ring& ring() { return *ring_; }
   caf::execution_unit& unit();
   /// Returns whether any actor is ready to run.
@@ -114,7 +116,8 @@ private:
   int alarm_fd_;        // a timerfd for the clock
   uv_poll_t ring_poll_; // used only if io_uring is available
   loop_activity activity_;
-  std::optional<loop_watchdog> watchdog_;
+  std::shared_ptr<watchdog> watchdog_;
+  std::optional<blocked_loop_check> blocked_loop_check_;
   std::thread thread_;
 
   // used only by the loop's thread

@@ -212,7 +212,7 @@ public:
 
   void watch_operations(const std::shared_ptr<operation_tracker>& tracker) override {
     watchdog_.emplace(
-      tracker, start.config()->group,
+      loop_scheduler::of(options_.system).shared_watchdog(), tracker, start.config()->group,
       operation_watchdog::callbacks{[this](auto& text) { log_->warn("{}", text); }, [this](auto& why) { fatal(why); }});
   }
 

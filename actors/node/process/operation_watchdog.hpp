@@ -2,11 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/running/crash_report.hpp"
-
-#include <condition_variable>
-#include <memory>
-#include <mutex>
-#include <thread>
+#include "synod/actors/transport/watchdog.hpp"
 
 namespace synod {
 
@@ -16,7 +12,7 @@ class operation_limits {
 public:
   using milliseconds = std::chrono::milliseconds;
 
-  static constexpr milliseconds interval{200};
+  static constexpr milliseconds interval = watchdog::interval;
   static constexpr std::chrono::seconds warning_time{10};
 
   enum class verdict {
@@ -34,7 +30,8 @@ private:
   milliseconds counted_{0}; // the part of that time in which the limit applied
 };
 
-/// Samples a replica's operations from its own thread, because an operation may block the loop. The same thread writes the note.
+/// Samples a replica's operations from the watchdog's thread, because an operation may block the loop. The same thread writes the
+/// note.
 class operation_watchdog {
 public:
   /// All functions must be thread-safe.
@@ -43,26 +40,28 @@ public:
     std::function<void(const std::string& why)> fatal; ///< may return, but the process exits if the operation does not
   };
 
-  /// The report of a crash names `group`. Throws `std::system_error` if no thread is available.
-  operation_watchdog(std::shared_ptr<operation_tracker> tracker, std::optional<unsigned> group, callbacks host)
-    : tracker_{std::move(tracker)}, tracked_{*tracker_, group}, host_{std::move(host)}, thread_{[this] { run(); }} {}
-  ~operation_watchdog();
+  /// The report of a crash names `group`.
+  operation_watchdog(std::shared_ptr<watchdog> owner, std::shared_ptr<operation_tracker> tracker, std::optional<unsigned> group,
+                     callbacks host)
+    : tracker_{std::move(tracker)}, tracked_{*tracker_, group}, host_{std::move(host)}, check_{std::move(owner), [this] {
+                                                                                                 sample();
+                                                                                               }} {}
 
   /// Writes the note, unless the replica has done so. Call it when the replica has stopped, whatever the reason. Blocks.
   void leave_note();
 
 private:
-  void run();
-  bool await_stop(std::chrono::milliseconds limit);
+  void sample();
   void interrupt(const operation_tracker::running_operation& running);
+  void exit_unless_returned();
 
   std::shared_ptr<operation_tracker> tracker_;
   tracked_replica tracked_;
   callbacks host_;
-  std::mutex mutex_;
-  std::condition_variable stopped_;
-  bool is_stopped_ = false;
-  std::thread thread_;
+  operation_limits limits_;
+  std::string interruption_; // why this object has stopped the node, or empty
+  std::chrono::milliseconds since_interruption_{0};
+  watchdog::check check_;
 };
 
 } // namespace synod
