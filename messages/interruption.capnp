@@ -36,18 +36,18 @@ struct OperationReport {
   position @1 :OperationId;  # the sender knows the outcome of each earlier operation
   failures @2 :List(Failure); # before `position`: all those of the latest slot that has any
   stage @3 :Stage;
-  cause @4 :InterruptionCause; # with `promised`
+  cause @4 :InterruptionCause; # after an abstention
   hasPerformed @5 :Bool;     # with `stuck`: the sender's frontier is known, and is past `position`
   enum Stage {
     running @0;              # the sender needs no reply
     following @1;            # it waits until a peer is past the slot of `position`
-    stuck @2;                # the operation at `position` has interrupted it, but it cannot promise
-    willing @3;              # likewise, but it will promise as soon as all replicas are willing
-    promised @4;             # it has durably promised not to be the first to perform that operation
+    stuck @2;                # the operation at `position` has interrupted it, but it cannot abstain
+    willing @3;              # likewise, but it will abstain as soon as all replicas are willing
+    promised @4 $Cxx.name("abstained"); # it will not be the first to perform that operation, and has stored that
   }
 }
 
-struct Promises {
+struct Promises $Cxx.name("Abstentions") {
   # The content of the file replica.frontier/promises.
   node @0 :UInt32;           # the owner
   forgottenBelow @1 :UInt64; # entries of lower slots may have been dropped

@@ -293,7 +293,7 @@ def test_a_failure_waits_for_a_missing_replica(supervised, machine, stop):
 
 
 @pytest.mark.parametrize("machine", MACHINES)
-def test_a_restore_fails_a_command_for_which_a_replica_cannot_promise(supervised, machine):
+def test_a_restore_fails_a_command_for_which_a_replica_cannot_abstain(supervised, machine):
     cluster = supervised(machine)
     cluster.kill("c")
     cluster.lose_page("c")
@@ -362,7 +362,7 @@ def test_nothing_runs_a_failed_command_again(supervised, machine):
     assert [cluster.crashes(node) for node in "abcd"] == [1, 1, 1, 0]
 
 
-def test_a_node_without_its_promises_does_not_take_part(supervised):
+def test_a_node_without_its_abstentions_does_not_take_part(supervised):
     cluster = supervised("typed")
     assert cluster.terminate("c") == 0
     os.remove(cluster.data("c") + "/replica.frontier/promises")

@@ -31,9 +31,9 @@ caf::error find_lost_file(disk& files, const data_directory& directory) {
                        damage_in<schema::LogExtent>(files, path / "acceptor" / "extent")})
     if (damage)
       return damage;
-  if (auto promised = frontier_files::read_promises(files, path, directory.id());
-      !promised && promised.error() == caf::sec::invalid_argument)
-    return promised.error();
+  if (auto abstained = frontier_files::read_abstentions(files, path, directory.id());
+      !abstained && abstained.error() == caf::sec::invalid_argument)
+    return abstained.error();
   return directory.has_stored("acceptor") ? missing_log_file(files, path / "acceptor") : caf::error{};
 }
 

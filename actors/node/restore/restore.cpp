@@ -118,7 +118,7 @@ caf::error write_directory(const restore_tools& tools, const fs::path& directory
       if (auto failure = role->restore(
             {files, directory, config, self.name, from.snapshot, from.slot_out, tools.random, tools.progress_of, decided}))
         return failure;
-  // The old replicas may have acknowledged all of this log, and the new one needs no other replica's promise for a failure.
+  // The old replicas may have acknowledged all of this log, and the new one needs no other replica's abstention for a failure.
   if (auto failure = frontier_files::create(files, directory, self.id, operation_id{end}))
     return failure;
   if (auto failure =

@@ -12,11 +12,11 @@ namespace synod {
 caf::error surviving_failures::read(disk& files, const surviving_node& node) {
   notes_.push_back({node.id, node.name, frontier_files::read_note(files, node.directory, node.id)});
   members_.push_back(node.members.all());
-  auto promised = frontier_files::read_promises(files, node.directory, node.id);
-  if (!promised)
-    return promised.error();
-  for (auto slot : promised->slots())
-    if (auto found = promised->failures_in(slot); found.all().size() > in_place_[slot].all().size())
+  auto abstained = frontier_files::read_abstentions(files, node.directory, node.id);
+  if (!abstained)
+    return abstained.error();
+  for (auto slot : abstained->slots())
+    if (auto found = abstained->failures_in(slot); found.all().size() > in_place_[slot].all().size())
       in_place_[slot] = std::move(found);
   return caf::none;
 }

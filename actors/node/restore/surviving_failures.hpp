@@ -21,7 +21,7 @@ public:
   /// `named` has the slots of `--fail-slot`.
   explicit surviving_failures(std::set<slot_number> named = {}) : named_{std::move(named)} {}
 
-  /// Reads the node's promises and its note. Blocks.
+  /// Reads the node's abstentions and its note. Blocks.
   caf::error read(disk& files, const surviving_node& node);
 
   /// An operation that has interrupted a replica, and that the new cluster will perform.

@@ -100,8 +100,8 @@ bool verify_data_directory(const registry& known, disk& files, const fs::path& d
   if (!verify_identity(files, directory, *identity, record_finding))
     return good;
   verify_rest(files, directory, (*identity)->getClusterId(), record_finding);
-  if (auto promised = frontier_files::read_promises(files, directory, (*identity)->getId()); !promised)
-    record_finding({"replica", text_of(promised.error()), true});
+  if (auto abstained = frontier_files::read_abstentions(files, directory, (*identity)->getId()); !abstained)
+    record_finding({"replica", text_of(abstained.error()), true});
   std::string cluster = (*identity)->getCluster().cStr(), node = (*identity)->getNode().cStr();
   for (auto& [name, role] : known.roles())
     if (role.verify && fs::is_directory(directory / name, ignored))

@@ -8,6 +8,8 @@ namespace synod {
 
 namespace {
 
+using outcome = abstentions::outcome;
+
 operation_id end_of(slot_number slot) {
   return {slot, UINT32_MAX};
 }
@@ -19,21 +21,21 @@ operation_id end_of(slot_number slot) {
 failure_agreement::action failure_agreement::judge(const batch_facts& batch, time_point now) {
   if (stuck_ && stuck_->operation.slot < batch.slot) // A snapshot has skipped the operation.
     stuck_.reset();
-  // Rule 6. No peer asks this replica for a promise, or it may have forgotten one, so it must not be the first to perform.
-  if (!batch.replicas.contains(self_) || promises_.may_have_forgotten(batch.slot)) {
+  // Rule 6. No peer asks this replica for an abstention, or it may have forgotten one, so it must not be the first to perform.
+  if (!batch.replicas.contains(self_) || abstentions_.may_have_forgotten(batch.slot)) {
     slot_failures adopted;
     if (auto next = follow(end_of(batch.slot), [&](auto& failures) { adopted = failures; }); next != action::perform)
       return next;
-    if (!adopted.empty() && promises_.may_have_forgotten(batch.slot)) // These entries would be dropped again.
+    if (!adopted.empty() && abstentions_.may_have_forgotten(batch.slot)) // These entries would be dropped again.
       return action::fetch_snapshot;
     mark_rare<"replica: adopts a failure of other replicas">(!adopted.empty());
     for (auto& failed : adopted.all())
-      promises_.set(failed, promises::outcome::FAILED);
+      abstentions_.set(failed, outcome::FAILED);
   }
-  if (auto promise = promises_.open_in(batch.slot))
-    if (auto next = resolve(*promise, batch.replicas); next != action::perform)
+  if (auto abstention = abstentions_.open_in(batch.slot))
+    if (auto next = resolve(*abstention, batch.replicas); next != action::perform)
       return next;
-  if (!stuck_ || stuck_->operation.slot != batch.slot || promises_.failures_in(batch.slot).find(stuck_->operation))
+  if (!stuck_ || stuck_->operation.slot != batch.slot || abstentions_.failures_in(batch.slot).find(stuck_->operation))
     return action::perform;
   return judge_stuck(batch, now);
 }
@@ -55,26 +57,26 @@ failure_agreement::action failure_agreement::follow(const operation_id& last,
   return next;
 }
 
-/// Stores the outcome of an own promise, if the peers' reports show it.
-failure_agreement::action failure_agreement::resolve(const failed_operation& promise, const node_set& replicas) {
-  auto failure = promise;
-  auto have_all_promised = true;
+/// Stores the outcome of an own abstention, if the peers' reports show it.
+failure_agreement::action failure_agreement::resolve(const failed_operation& abstention, const node_set& replicas) {
+  auto failure = abstention;
+  auto have_all_abstained = true;
   for (auto node : replicas) {
     if (node == self_)
       continue;
-    have_all_promised &= stage_of(node, promise.operation) == stage::PROMISED;
-    if (have_all_promised)
+    have_all_abstained &= stage_of(node, abstention.operation) == stage::ABSTAINED;
+    if (have_all_abstained)
       failure.cause = std::max(failure.cause, reports_.at(node).cause);
   }
-  if (have_all_promised) { // Rule 5
+  if (have_all_abstained) { // Rule 5
     mark_rare<"replica: fails an operation in place">();
-    promises_.set(failure, promises::outcome::FAILED);
+    abstentions_.set(failure, outcome::FAILED);
     return action::perform;
   }
-  return follow(promise.operation, [&](const slot_failures& failures) {
-    auto* failed = failures.find(promise.operation);
-    mark_rare<"replica: learns a failure after its promise">(failed);
-    promises_.set(failed ? *failed : promise, failed ? promises::outcome::FAILED : promises::outcome::PERFORMED);
+  return follow(abstention.operation, [&](const slot_failures& failures) {
+    auto* failed = failures.find(abstention.operation);
+    mark_rare<"replica: learns a failure after its abstention">(failed);
+    abstentions_.set(failed ? *failed : abstention, failed ? outcome::FAILED : outcome::PERFORMED);
   });
 }
 
@@ -85,10 +87,10 @@ failure_agreement::action failure_agreement::judge_stuck(const batch_facts& batc
   auto is_alone = batch.replicas == node_set{self_};
   if (is_alone && stuck_->attempts == 1 && stuck_->cause < interruption_cause::TIME_LIMIT)
     return action::perform;
-  if (would_promise(batch)) {
-    const failed_operation promise{stuck_->operation, stuck_->cause};
-    promises_.set(promise, promises::outcome::UNKNOWN);
-    return resolve(promise, batch.replicas);
+  if (would_abstain(batch)) {
+    const failed_operation abstention{stuck_->operation, stuck_->cause};
+    abstentions_.set(abstention, outcome::UNKNOWN);
+    return resolve(abstention, batch.replicas);
   }
   if (now < *stuck_since_ + pause())
     return action::wait;
@@ -96,25 +98,25 @@ failure_agreement::action failure_agreement::judge_stuck(const batch_facts& batc
   return is_hopeless() ? action::fetch_snapshot : action::perform;
 }
 
-bool failure_agreement::would_promise(const batch_facts& batch) const {
+bool failure_agreement::would_abstain(const batch_facts& batch) const {
   auto& id = stuck_->operation;
   auto has_stage = [&](stage lowest) { return [&, lowest](node_id node) { return stage_of(node, id) >= lowest; }; };
   auto others = batch.replicas;
   others.erase(self_);
-  // A peer's promise shows that all were willing. That spreads the agreement although some links are cut.
+  // A peer's abstention shows that all were willing. That spreads the agreement although some links are cut.
   auto is_agreed =
-    std::ranges::all_of(others, has_stage(stage::WILLING)) || std::ranges::any_of(others, has_stage(stage::PROMISED));
-  return is_agreed && can_promise(batch) && !is_performed_elsewhere(id);
+    std::ranges::all_of(others, has_stage(stage::WILLING)) || std::ranges::any_of(others, has_stage(stage::ABSTAINED));
+  return is_agreed && can_abstain(batch) && !is_performed_elsewhere(id);
 }
 
 /// Requires a stuck replica.
-bool failure_agreement::can_promise(const batch_facts& batch) const {
+bool failure_agreement::can_abstain(const batch_facts& batch) const {
   return frontier_ && *frontier_ <= stuck_->operation && batch.replicas.contains(self_)
-         && promises_.has_space(batch.restart_slot);
+         && abstentions_.has_space(batch.restart_slot);
 }
 
 bool failure_agreement::is_performed_elsewhere(const operation_id& id) const {
-  return peer_past(id) || promises_.outcome_of(id) == promises::outcome::PERFORMED;
+  return peer_past(id) || abstentions_.outcome_of(id) == outcome::PERFORMED;
 }
 
 /// Returns whether a peer has performed the operation, and this replica's database is damaged or has been interrupted again.
@@ -124,27 +126,46 @@ bool failure_agreement::is_hopeless() const {
   return is_performed_elsewhere(id) && (is_repeated || cause == interruption_cause::DAMAGE);
 }
 
+/// Requires a stuck replica. The first case that applies counts.
+failure_agreement::prospect failure_agreement::judge_prospect() const {
+  auto [id, cause, attempts, was_performed_elsewhere, at, needs_exclusive_turn] = *stuck_;
+  if (is_hopeless())
+    return prospect::needs_snapshot;
+  if (cause == interruption_cause::STORAGE && space_ >= (attempts == 1 ? disk_space::present : disk_space::regained))
+    return prospect::has_space_again;
+  if (is_performed_elsewhere(id))
+    return prospect::works_elsewhere;
+  if (cause == interruption_cause::TIME_LIMIT)
+    return prospect::needs_more_time;
+  return !frontier_ || *frontier_ > id ? prospect::cannot_fail : prospect::may_fail;
+}
+
 /// Returns how long the stuck replica waits. The pause lets all replicas be stuck at the same time, and keeps the node's other
 /// roles running.
 std::chrono::milliseconds failure_agreement::pause() const {
-  const std::chrono::milliseconds first_pause{first_pause_ms};
+  const std::chrono::milliseconds none{0}, first_pause{first_pause_ms};
   auto [id, cause, attempts, was_performed_elsewhere, at, needs_exclusive_turn] = *stuck_;
-  if (is_hopeless())
-    return cause == interruption_cause::DAMAGE ? std::chrono::seconds{0} : first_pause;
-  if (cause == interruption_cause::STORAGE && space_ >= (attempts == 1 ? disk_space::present : disk_space::regained))
-    return {};
-  if (is_performed_elsewhere(id))
-    return attempts <= 2 || !was_performed_elsewhere ? std::chrono::seconds{0} : storage_pause;
-  if (cause == interruption_cause::TIME_LIMIT) // The pause must not be much shorter than the attempts of the others.
-    return std::max(doubled(time_limit_, attempts), doubled(first_pause, attempts - 1));
-  auto can_never_fail = !frontier_ || *frontier_ > id;
-  if (attempts == 1 && can_never_fail)
-    return {};
-  if (cause == interruption_cause::STORAGE && can_never_fail)
-    return storage_pause;
-  if (cause == interruption_cause::STORAGE) // If there is space, the operation itself may have used it up.
-    return space_ == disk_space::present ? std::min(doubled(storage_pause, attempts - 2), first_pause) : first_pause;
-  return doubled(first_pause, attempts - 1);
+  auto growing_pause = doubled(first_pause, attempts - 1);
+  switch (judge_prospect()) {
+    case prospect::needs_snapshot:
+      return cause == interruption_cause::DAMAGE ? none : first_pause;
+    case prospect::has_space_again:
+      return none;
+    case prospect::works_elsewhere:
+      return attempts <= 2 || !was_performed_elsewhere ? none : storage_pause;
+    case prospect::needs_more_time: // The pause must not be much shorter than the attempts of the others.
+      return std::max(doubled(time_limit_, attempts), growing_pause);
+    case prospect::cannot_fail:
+      if (attempts == 1)
+        return none;
+      return cause == interruption_cause::STORAGE ? storage_pause : growing_pause;
+    case prospect::may_fail:
+      break;
+  }
+  if (cause != interruption_cause::STORAGE)
+    return growing_pause;
+  // If there is space, the operation itself may have used it up.
+  return space_ == disk_space::present ? std::min(doubled(storage_pause, attempts - 2), first_pause) : first_pause;
 }
 
 void failure_agreement::on_disk_measured(bool has_space) {
@@ -172,8 +193,8 @@ message<schema::OperationReport> failure_agreement::report_waiting(const batch_f
   if (!found)
     return report({batch.slot}, earlier, stage::FOLLOWING);
   auto [position, cause] = found->subject;
-  auto in_slot = promises_.failures_before(position);
-  auto at = promises_.open_in(batch.slot) ? stage::PROMISED : can_promise(batch) ? stage::WILLING : stage::STUCK;
+  auto in_slot = abstentions_.failures_before(position);
+  auto at = abstentions_.open_in(batch.slot) ? stage::ABSTAINED : can_abstain(batch) ? stage::WILLING : stage::STUCK;
   return report(position, in_slot.empty() ? earlier : in_slot, at, cause);
 }
 
@@ -219,24 +240,24 @@ failure_agreement::stage failure_agreement::stage_of(node_id node, const operati
 }
 
 std::optional<failure_agreement::standstill> failure_agreement::standstill_in(const batch_facts& batch) const {
-  auto promise = promises_.open_in(batch.slot);
+  auto abstention = abstentions_.open_in(batch.slot);
   auto is_stuck = stuck_ && stuck_->operation.slot == batch.slot && stuck_since_;
-  if (!promise && !is_stuck)
+  if (!abstention && !is_stuck)
     return std::nullopt;
-  standstill found{promise ? *promise : failed_operation{stuck_->operation, stuck_->cause}};
+  standstill found{abstention ? *abstention : failed_operation{stuck_->operation, stuck_->cause}};
   found.performed_by = peer_past(found.subject.operation);
   for (auto node : batch.replicas) {
-    auto at = node != self_                   ? stage_of(node, found.subject.operation)
-              : promise || can_promise(batch) ? stage::PROMISED
-                                              : stage::STUCK;
+    auto at = node != self_                      ? stage_of(node, found.subject.operation)
+              : abstention || can_abstain(batch) ? stage::ABSTAINED
+                                                 : stage::STUCK;
     if (at == stage::STUCK && (node == self_ ? frontier_ > found.subject.operation : reports_.at(node).has_performed))
       found.past.insert(node);
     if (at == stage::STUCK)
       found.unable.insert(node);
-    else if (at < (promise ? stage::PROMISED : stage::WILLING))
+    else if (at < (abstention ? stage::ABSTAINED : stage::WILLING))
       found.missing.insert(node);
   }
-  if (!promise) {
+  if (!abstention) {
     found.ends_at = *stuck_since_ + pause();
     found.ends_with_snapshot = is_hopeless();
   }

@@ -1,7 +1,7 @@
 // Decides whether an operation that has interrupted replicas is performed or fails.
 #pragma once
 
-#include "synod/actors/replica/failures/promises.hpp"
+#include "synod/actors/replica/failures/abstentions.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/running/frontier_note.hpp"
 #include "synod/messages/configuration.hpp"
@@ -13,14 +13,14 @@
 namespace synod {
 
 /// Any replica may answer a client alone, and crashes differ between hosts. An operation may therefore fail only if no replica
-/// has ever finished it, and none ever will. That needs the promises of *all* replicas of its slot. A decided record of the
+/// has ever finished it, and none ever will. That needs the abstentions of *all* replicas of its slot. A decided record of the
 /// failure would not do: the window may be full, and a replay meets the operation before that record. messages/protocol.md has
 /// the rules, whose numbers the code names, and tests/model/failing.pml checks them.
 ///
 /// After a restart, a replica waits before the batch, so that it can still take and serve snapshots. It waits within the batch
 /// for an operation that it has undone, and then serves its latest commit.
 ///
-/// Bounds: one report for each replica, and those of `promises`.
+/// Bounds: one report for each replica, and those of `abstentions`.
 class failure_agreement {
 public:
   using time_point = std::chrono::steady_clock::time_point;
@@ -32,7 +32,7 @@ public:
   static constexpr std::chrono::seconds storage_pause{5};
 
   enum class action {
-    perform, ///< start the batch, and fail the operations that `promised()` lists
+    perform, ///< start the batch, and fail the operations that `abstentions()` lists
     wait,
     fetch_snapshot, ///< the replica cannot get past the batch by itself
   };
@@ -45,34 +45,34 @@ public:
   };
 
   /// `note` is that of the previous process. `time_limit` applies to the first attempt of an operation.
-  failure_agreement(node_id self, promises stored, const frontier_note& note, std::chrono::milliseconds time_limit)
-    : self_{self}, promises_{std::move(stored)}, frontier_{note.frontier}, time_limit_{time_limit} {
+  failure_agreement(node_id self, synod::abstentions stored, const frontier_note& note, std::chrono::milliseconds time_limit)
+    : self_{self}, abstentions_{std::move(stored)}, frontier_{note.frontier}, time_limit_{time_limit} {
     if (note.interrupted && note.interrupted->at == frontier_note::interruption::stage::stuck)
       stuck_ = note.interrupted;
   }
 
   /// Returns true in the usual case, in which the batch needs no call of `judge`.
   bool is_ordinary(slot_number slot, const node_set& replicas) const {
-    return !stuck_ && !promises_.reaches(slot) && replicas.contains(self_);
+    return !stuck_ && !abstentions_.reaches(slot) && replicas.contains(self_);
   }
-  /// Returns what the replica does with the batch. If `promised()` has changed, the caller must make it durable, and call
+  /// Returns what the replica does with the batch. If `abstentions()` has changed, the caller must make it durable, and call
   /// this function again before it acts or reports.
   action judge(const batch_facts& batch, time_point now);
-  /// Call it when the batch starts. The replica then no longer promises, because it may finish the operation.
+  /// Call it when the batch starts. The replica then no longer abstains, because it may finish the operation.
   void on_started(slot_number slot);
   /// Call it within a batch, for an operation that is overdue or undone. An overdue one may still finish, so `judge` must not
   /// follow. `frontier` is the present one.
   void on_stuck(const failed_operation& subject, std::optional<operation_id> frontier, time_point now);
   /// Call it periodically while the replica is stuck because of a storage error.
   void on_disk_measured(bool has_space);
-  /// Returns whether `judge` would promise the operation at which the replica is stuck.
-  bool would_promise(const batch_facts& batch) const;
+  /// Returns whether `judge` would abstain from the operation at which the replica is stuck.
+  bool would_abstain(const batch_facts& batch) const;
   bool is_performed_elsewhere(const operation_id& id) const;
   /// Returns the operation at which the replica is stuck, or `nullopt`.
   std::optional<failed_operation> stuck_at() const {
     return stuck_ ? std::optional{failed_operation{stuck_->operation, stuck_->cause}} : std::nullopt;
   }
-  const promises& promised() const { return promises_; }
+  const synod::abstentions& abstentions() const { return abstentions_; }
 
   /// Returns the report of a replica that waits before the batch. `earlier` are the latest failures in its state.
   message<schema::OperationReport> report_waiting(const batch_facts& batch, const slot_failures& earlier) const;
@@ -90,12 +90,12 @@ public:
     failed_operation subject;
     std::optional<node_id> performed_by{};
     node_set missing{};                  ///< replicas that have not reported being stuck there
-    node_set unable{};                   ///< replicas that cannot promise, which may include this one
+    node_set unable{};                   ///< replicas that cannot abstain, which may include this one
     node_set past{};                     ///< those of them that know that the operation precedes their frontier
-    std::optional<time_point> ends_at{}; ///< when the replica tries again or fetches a snapshot; `nullopt` after a promise
+    std::optional<time_point> ends_at{}; ///< when the replica tries again or fetches a snapshot; `nullopt` after an abstention
     bool ends_with_snapshot = false;
   };
-  /// Returns `nullopt` unless the replica is stuck in the batch, or has promised one of its operations.
+  /// Returns `nullopt` unless the replica is stuck in the batch, or has abstained from one of its operations.
   std::optional<standstill> standstill_in(const batch_facts& batch) const;
 
 private:
@@ -109,18 +109,29 @@ private:
 
   enum class disk_space { unknown, lacking, present, regained };
 
+  /// The outlook of a stuck replica's operation.
+  enum class prospect {
+    needs_snapshot,  ///< see `is_hopeless`
+    has_space_again, ///< after a storage error
+    works_elsewhere, ///< a peer has performed it
+    needs_more_time,
+    cannot_fail, ///< this replica may have performed it, so waiting for the others is useless
+    may_fail,    ///< once all replicas are stuck at it
+  };
+
   action follow(const operation_id& last, const std::function<void(const slot_failures&)>& adopt) const;
-  action resolve(const failed_operation& promise, const node_set& replicas);
+  action resolve(const failed_operation& abstention, const node_set& replicas);
   action judge_stuck(const batch_facts& batch, time_point now);
-  bool can_promise(const batch_facts& batch) const;
+  bool can_abstain(const batch_facts& batch) const;
   bool is_hopeless() const;
+  prospect judge_prospect() const;
   std::chrono::milliseconds pause() const;
   stage stage_of(node_id node, const operation_id& id) const;
   message<schema::OperationReport> report(const operation_id& position, const slot_failures& failures, stage at,
                                           interruption_cause cause = {}) const;
 
   node_id self_;
-  promises promises_;
+  synod::abstentions abstentions_;
   std::optional<operation_id> frontier_;             // valid while `stuck_` is set
   std::optional<frontier_note::interruption> stuck_; // until the replica tries again, or has skipped or failed the operation
   std::optional<time_point> stuck_since_;

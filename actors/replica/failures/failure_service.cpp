@@ -42,7 +42,7 @@ failure_service::failure_service(replica_actor::base& actor, environment& host, 
     files_{stored.files},
     why_no_page_{stored.why_no_page},
     tracker_{std::make_shared<operation_tracker>(tracker_options(given, stored))},
-    agreement_{given.self, std::move(stored.promised), stored.note, given.time_limit},
+    agreement_{given.self, std::move(stored.abstained), stored.note, given.time_limit},
     note_slot_{stored.has_stored_note ? std::optional{first_slot_of(stored.note)} : std::nullopt} {
   parts_.performed.use_tracker(tracker_);
   host_.watch_operations(tracker_);
@@ -92,20 +92,20 @@ bool failure_service::admit_slowly(const message<schema::Pvalue>& decided, time_
   if (is_writing_)
     return false;
   action_ = agreement_.judge(next_batch(), now);
-  if (auto& promised = agreement_.promised(); !is_stored()) {
-    submit([promised](auto& files) { return files.store(promised); },
-           [this, revision = promised.revision()] { stored_revision_ = revision; });
+  if (auto& abstained = agreement_.abstentions(); !is_stored()) {
+    submit([abstained](auto& files) { return files.store(abstained); },
+           [this, revision = abstained.revision()] { stored_revision_ = revision; });
   } else if (action_ != action::perform) {
     if (!was_waiting)
       events_.delayed("decision", "another replica must perform or fail it first", {{"slot", slot}});
-    if (!promised.has_space(parts_.restart_slot()))
+    if (!abstained.has_space(parts_.restart_slot()))
       parts_.want_snapshot();
     send_report();
   } else if (note_slot_ && slot >= *note_slot_) { // Rule 2
     submit([](auto& files) { return files.remove_note(); }, [this] { note_slot_.reset(); });
   } else if (passes_gate(slot, now)) {
     agreement_.on_started(slot);
-    return start(decided, promised.failures_in(slot));
+    return start(decided, abstained.failures_in(slot));
   } else if (!was_waiting) {
     events_.delayed("decision", "another group repeats a command after a crash", {{"slot", slot}});
   }
@@ -115,7 +115,7 @@ bool failure_service::admit_slowly(const message<schema::Pvalue>& decided, time_
 /// An operation that has failed, or that other replicas have performed, need not wait for a turn.
 bool failure_service::passes_gate(slot_number slot, time_point now) {
   auto is_retry =
-    retry_ && slot == retry_->operation.slot && front_ <= slot && !agreement_.promised().outcome_of(retry_->operation);
+    retry_ && slot == retry_->operation.slot && front_ <= slot && !agreement_.abstentions().outcome_of(retry_->operation);
   if (is_retry)
     turn_ = gate_.try_close(now, retry_->needs_exclusive_turn, [tracker = tracker_] { tracker->on_turn_shared(); });
   if (is_retry ? !turn_ : !gate_.admits_other(now))
@@ -166,7 +166,7 @@ void failure_service::watch_overdue() {
     agreement_.on_stuck({*present, interruption_cause::WRITE_TIME}, tracker_->frontier(), waiting_since_);
   }
   send_report();
-  if (agreement_.would_promise(next_batch()))
+  if (agreement_.would_abstain(next_batch()))
     parts_.performed.stop_overdue();
 }
 
@@ -200,7 +200,7 @@ void failure_service::submit(std::function<caf::error(const frontier_files&)> jo
       return host_.fatal("replica: " + synod::text_of(failure));
     is_writing_ = false;
     if (failure)
-      return events_.delayed("decision", "the disk is too full for a promise or for removing the note");
+      return events_.delayed("decision", "the disk is too full for an abstention or for removing the note");
     then();
     parts_.resume();
   };

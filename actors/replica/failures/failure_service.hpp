@@ -63,7 +63,7 @@ public:
   /// Returns `nullopt` unless the replica waits because of an interruption, and not only for a peer or its disk.
   /// Within a batch, the usual time for an agreement does not count.
   std::optional<failure_agreement::standstill> standstill() const;
-  const promises& promised() const { return agreement_.promised(); }
+  const synod::abstentions& abstentions() const { return agreement_.abstentions(); }
   bool needs_snapshot() const { return is_waiting() && action_ == failure_agreement::action::fetch_snapshot; }
   void describe(status_entries& to, schema::ReplicaFacts::Builder facts) const;
 
@@ -77,7 +77,7 @@ private:
   void watch_overdue();
   void measure_disk();
   std::string name_of(const operation_id& id) const;
-  bool is_stored() const { return !is_writing_ && stored_revision_ == agreement_.promised().revision(); }
+  bool is_stored() const { return !is_writing_ && stored_revision_ == agreement_.abstentions().revision(); }
   void submit(std::function<caf::error(const frontier_files&)> job, std::function<void()> then);
   void send_report();
   void answer_waiting_peers();
@@ -101,7 +101,7 @@ private:
   std::optional<frontier_note::interruption> retry_; // an earlier process has crashed in it
   retry_gate& gate_ = host_.retries();
   retry_gate::turn turn_; // while that batch runs
-  uint64_t stored_revision_ = agreement_.promised().revision();
+  uint64_t stored_revision_ = agreement_.abstentions().revision();
   bool is_writing_ = false;
   bool is_measuring_ = false;
   message<schema::Pvalue> waiting_; // the batch that `admit` has refused last, or null

@@ -7,7 +7,7 @@ namespace synod {
 
 namespace {
 
-constexpr const char* promises_file = "promises";
+constexpr const char* abstentions_file = "promises";
 constexpr const char* note_file = "note";
 
 /// The start of the file `note`.
@@ -25,25 +25,26 @@ note_block read_note_block(disk& files, const std::filesystem::path& path) {
 
 } // namespace
 
-caf::expected<promises> frontier_files::read_promises(disk& files, const std::filesystem::path& data_directory, node_id owner) {
+caf::expected<abstentions> frontier_files::read_abstentions(disk& files, const std::filesystem::path& data_directory,
+                                                            node_id owner) {
   auto directory = data_directory / directory_name;
   auto entries = files.list(data_directory);
   if (entries && std::ranges::count(*entries, directory_name) == 0)
-    return promises{};
+    return abstentions{};
   auto names = entries ? files.list(directory) : entries;
   if (!names)
     return names.error();
-  if (std::ranges::count(*names, promises_file) == 0) { // The note is created second.
+  if (std::ranges::count(*names, abstentions_file) == 0) { // The note is created second.
     if (std::ranges::count(*names, note_file) > 0)
-      return invalid_input((directory / promises_file).string() + ": is missing");
-    return promises{};
+      return invalid_input((directory / abstentions_file).string() + ": is missing");
+    return abstentions{};
   }
-  auto stored = read_message<schema::Promises>(files, directory / promises_file);
+  auto stored = read_message<schema::Abstentions>(files, directory / abstentions_file);
   if (!stored)
     return stored.error();
   if ((*stored)->getNode() != owner)
-    return invalid_input((directory / promises_file).string() + ": belongs to another node");
-  return promises{**stored};
+    return invalid_input((directory / abstentions_file).string() + ": belongs to another node");
+  return abstentions{**stored};
 }
 
 // A killed process may have left unsynced writes, so this function writes again what it relies on.
@@ -53,11 +54,11 @@ caf::expected<frontier_files::contents> frontier_files::open(disk& files, shared
   if (auto failure = files.make_directory(own.directory_))
     return failure;
   auto names = files.list(own.directory_);
-  auto promised = names ? read_promises(files, data_directory, owner) : names.error();
-  if (!promised)
-    return promised.error();
-  auto is_new = std::ranges::count(*names, promises_file) == 0;
-  auto failure = is_new || promised->reaches(1) ? own.store(*promised) : caf::error{};
+  auto abstained = names ? read_abstentions(files, data_directory, owner) : names.error();
+  if (!abstained)
+    return abstained.error();
+  auto is_new = std::ranges::count(*names, abstentions_file) == 0;
+  auto failure = is_new || abstained->reaches(1) ? own.store(*abstained) : caf::error{};
   if (!failure)
     failure = own.open_note();
   if (failure)
@@ -65,7 +66,7 @@ caf::expected<frontier_files::contents> frontier_files::open(disk& files, shared
   auto [stored_note, old_token] = read_note_block(files, own.directory_ / note_file);
   auto old_page = pages && old_token != 0 ? pages->find(old_token) : nullptr;
   auto derived = old_page ? operation_tracker::note_in(*old_page, owner) : std::nullopt;
-  contents found{.promised = std::move(*promised), .note = derived.value_or(frontier_note::decode(stored_note, owner))};
+  contents found{.abstained = std::move(*abstained), .note = derived.value_or(frontier_note::decode(stored_note, owner))};
   found.has_stored_note = found.note != frontier_note{};
   auto words = found.has_stored_note ? found.note.encode(owner) : frontier_note::words{};
   if (auto& earlier = found.note.interrupted; earlier && !earlier->concerns_replica())
@@ -123,8 +124,8 @@ caf::error frontier_files::open_note() {
   return caf::none;
 }
 
-caf::error frontier_files::store(const promises& all) const {
-  return write_in_place(*files_, directory_ / promises_file, all.to_message(owner_).content());
+caf::error frontier_files::store(const abstentions& all) const {
+  return write_in_place(*files_, directory_ / abstentions_file, all.to_message(owner_).content());
 }
 
 // A whole block needs no read, so it also replaces an unreadable one.

@@ -1,16 +1,16 @@
 // The files with which a replica can fail an operation in place.
 #pragma once
 
-#include "synod/actors/replica/failures/promises.hpp"
+#include "synod/actors/replica/failures/abstentions.hpp"
 #include "synod/actors/role/disk.hpp"
 #include "synod/actors/role/running/operation_tracker.hpp"
 
 namespace synod {
 
-/// The directory `replica.frontier` has the files `promises` and `note`. Both keep their size, so they work on a full disk.
-/// The file `note` also has the token of the only page that counts (`shared_pages`), or 0.
+/// The directory `replica.frontier` has the files `promises`, with the abstentions, and `note`. Both keep their size, so they
+/// work on a full disk. The file `note` also has the token of the only page that counts (`shared_pages`), or 0.
 ///
-/// The directory is a required entry of the data directory, because a replica that has lost its promises could break them. It
+/// The directory is a required entry of the data directory, because a replica that has lost its abstentions could break them. It
 /// lies outside of `replica`, whose files an operator may delete or replace. Release 1.0 accepts only directories as new entries.
 ///
 /// All functions block. Copies of this object may be used in any thread.
@@ -29,10 +29,10 @@ public:
   static caf::error create(disk& files, const std::filesystem::path& data_directory, node_id owner, const operation_id& frontier);
   /// Returns an empty note if there is none, or if it is unreadable.
   static frontier_note read_note(disk& files, const std::filesystem::path& data_directory, node_id owner);
-  /// Returns no promises if the directory does not exist. `caf::sec::invalid_argument` means that they are lost.
-  static caf::expected<promises> read_promises(disk& files, const std::filesystem::path& data_directory, node_id owner);
+  /// Returns no abstentions if the directory does not exist. `caf::sec::invalid_argument` means that they are lost.
+  static caf::expected<abstentions> read_abstentions(disk& files, const std::filesystem::path& data_directory, node_id owner);
 
-  caf::error store(const promises& all) const;
+  caf::error store(const abstentions& all) const;
   /// Allocates no memory, unless it fails.
   caf::error write_note(const frontier_note::words& note) const;
   caf::error remove_note() const { return write_note({}); }
@@ -58,7 +58,7 @@ private:
 
 struct frontier_files::contents {
   std::optional<frontier_files> files{}; ///< `nullopt` stores nothing, for tests
-  promises promised{};
+  abstentions abstained{};
   frontier_note note{operation_id{1}};
   bool has_stored_note = false;           ///< otherwise the directory is new, or the note is empty
   std::shared_ptr<operation_page> page{}; ///< filled with `note`; may be null

@@ -9,7 +9,8 @@
 namespace synod {
 
 /// The *frontier* is the first operation that no process of a data directory has finished. Only a replica that knows its frontier
-/// can promise that it has never performed an operation (messages/protocol.md, "Failing an operation in place").
+/// can abstain from an operation, because it must never have performed it (messages/protocol.md, "Failing an operation in
+/// place").
 ///
 /// A signal handler writes the note, so it has a fixed layout instead of a schema. A damaged note counts as none, which is safe.
 struct frontier_note {

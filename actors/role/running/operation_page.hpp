@@ -26,8 +26,8 @@ struct operation_page {
   std::atomic<bool> has_shared_turn{false}; ///< see `retry_gate`
 };
 
-/// The pages of a host. They must end with its kernel, because an older content could make a replica promise an operation that
-/// it has performed. Each page has a *token*: a number that no other page has had, and that is not 0.
+/// The pages of a host. They must end with its kernel, because an older content could make a replica abstain from an operation
+/// that it has performed. Each page has a *token*: a number that no other page has had, and that is not 0.
 class shared_pages {
 public:
   struct named_page {

@@ -63,7 +63,7 @@ public:
   /// Allows the node's acceptor to be in doubt.
   void damaged_log(uint32_t node) { acceptors_[node].is_damaged = true; }
   /// Replaces "liveness" and "recovery" if a leader names a blocked slot whose running acceptors have no undamaged majority.
-  /// Likewise if replicas wait for the promise of one that is lost. The run ends, but has not failed.
+  /// Likewise if replicas wait for the abstention of one that is lost. The run ends, but has not failed.
   static constexpr const char* stated_limit = "needs a restore";
   /// Records that the node's database durably has the slots below `slot_out`.
   void on_committed(uint32_t node, slot_number slot_out);

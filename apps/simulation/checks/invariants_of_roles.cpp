@@ -126,7 +126,8 @@ bool invariants::is_blocked_by_damage() const {
   });
 }
 
-/// Returns whether a replica has promised an operation that no running replica is past, and a replica of its slot is missing.
+/// Returns whether a replica has abstained from an operation that no running replica is past, and a replica of its slot is
+/// missing.
 bool invariants::is_blocked_by_lost_replica() const {
   auto is_lost = [this](node_id id) {
     auto node = std::ranges::find(ids_, id);
@@ -134,7 +135,7 @@ bool invariants::is_blocked_by_lost_replica() const {
   };
   return std::ranges::any_of(replicas_, [&](auto& view) {
     auto slot = view.role ? view.role->slot_out() : 0;
-    return view.role && view.role->parts().failures.promised().open_in(slot)
+    return view.role && view.role->parts().failures.abstentions().open_in(slot)
            && std::ranges::none_of(replicas_, [&](auto& other) { return other.role && other.role->slot_out() > slot; })
            && std::ranges::any_of(reference_.for_slot(slot).replicas(), is_lost);
   });

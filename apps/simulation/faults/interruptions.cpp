@@ -141,7 +141,7 @@ bool interruptions::interrupts(uint32_t node, const std::string& key) {
   return !is_spared;
 }
 
-/// A replica that has promised waits for the others, so its restart would only hide a fault.
+/// A replica that has abstained waits for the others, so its restart would only hide a fault.
 void interruptions::restart_stuck_nodes() {
   for (uint32_t node = 0; node < replicas_.size(); ++node) {
     auto& host = *context_.hosts[node];

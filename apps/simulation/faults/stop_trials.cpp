@@ -74,12 +74,12 @@ void stop_trials::run(const trial& copied, steady_client& client) {
   };
   auto performed = [&] { return sum_of([](auto& host) { return host.inspect().slot_out().value_or(0); }); };
   // A write may have run away just when the node was released. Its failure needs all replicas.
-  auto has_promised = [](simulated_host& host) {
+  auto has_abstained = [](simulated_host& host) {
     auto* role = host.has_roles() ? host.inspect().find<replica>() : nullptr;
-    return role && role->parts().failures.promised().open_in(role->slot_out());
+    return role && role->parts().failures.abstentions().open_in(role->slot_out());
   };
   auto is_exempt = [&] {
-    return sum_of([&](auto& host) { return host.members().number() > copied.configuration || has_promised(host); }) > 0;
+    return sum_of([&](auto& host) { return host.members().number() > copied.configuration || has_abstained(host); }) > 0;
   };
   client.probe_service();
   // Progress extends the limit, because a replica with a WINDOW of one slot learns slowly.

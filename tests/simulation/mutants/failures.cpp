@@ -73,14 +73,14 @@ void notes_position(found_files& found) {
     found.note.frontier = found.note.interrupted->operation;
 }
 
-/// Drops the promises with a known outcome, or the others.
+/// Drops the abstentions with a known outcome, or the others.
 template <bool IsResolved>
-void drops_promises(found_files& found) {
-  auto stored = found.promised.to_message(0);
-  found.promised = {};
+void drops_abstentions(found_files& found) {
+  auto stored = found.abstained.to_message(0);
+  found.abstained = {};
   for (auto entry : stored->getEntries())
-    if ((entry.getOutcome() != promises::outcome::UNKNOWN) != IsResolved)
-      found.promised.set({operation_id::of(entry), entry.getCause()}, entry.getOutcome());
+    if ((entry.getOutcome() != abstentions::outcome::UNKNOWN) != IsResolved)
+      found.abstained.set({operation_id::of(entry), entry.getCause()}, entry.getOutcome());
 }
 
 /// `Change` alters each report that the replica receives.
@@ -104,7 +104,7 @@ role_definition misreading() {
 
 void overrules_one(const replica&, report::Builder to) {
   if (to.getStage() == report::Stage::STUCK)
-    to.setStage(report::Stage::PROMISED);
+    to.setStage(report::Stage::ABSTAINED);
 }
 
 void runs_as_outsider(const replica& self, report::Builder to) {
@@ -122,8 +122,8 @@ void ignores_later_failures(const replica& self, report::Builder to) {
     to.initFailures(0);
 }
 
-/// After a minute with an open promise, the replica acts as if a peer had performed the operation.
-struct withdraws_promise {
+/// After a minute with an open abstention, the replica acts as if a peer had performed the operation.
+struct withdraws_abstention {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto found = self.parts().failures.standstill();
     auto now = self.clock().now();
@@ -149,9 +149,9 @@ mutant in_scenario(const char* name, const char* what, role_definition (*role)()
 std::vector<mutant> wrong_failures() {
   using namespace failure_mutants;
   return {
-    {"majority-fails-command", "the promises of all replicas but one fail a command", "one outcome", misreading<overrules_one>,
+    {"majority-fails-command", "the abstentions of all replicas but one fail a command", "one outcome", misreading<overrules_one>,
      "interrupt"},
-    {"promises-without-frontier", "a replica promises without knowing its frontier", "one outcome", at_start<assumes_frontier>,
+    {"abstains-without-frontier", "a replica abstains without knowing its frontier", "one outcome", at_start<assumes_frontier>,
      "interrupt"},
     in_scenario("keeps-note", "a replica's note stays while later commands run", at_start<keeps_note>, "killed-after-note"),
     in_scenario("keeps-token", "the token names a page that the process does not use", keeps_token, "killed-after-command"),
@@ -161,11 +161,11 @@ std::vector<mutant> wrong_failures() {
                 "stopped-after-command"),
     {"restored-frontier-is-one", "a restored replica believes that no replica has performed its log", "scenario",
      at_start<starts_frontier_at_one>, nullptr, nullptr, "restored-write-never-fails"},
-    in_scenario("forgets-promise", "a restart loses a promise", at_start<drops_promises<false>>, "promise-survives"),
-    in_scenario("withdraws-promise", "a promise ends after a timeout",
-                at_start<unchanged, simulation::rewriting<replica, withdraws_promise>>, "promise-survives"),
-    {"drops-promise-early", "a replica drops a promise before a snapshot is past it", "one outcome",
-     at_start<drops_promises<true>>, "interrupt,kill"},
+    in_scenario("forgets-abstention", "a restart loses an abstention", at_start<drops_abstentions<false>>, "abstention-survives"),
+    in_scenario("withdraws-abstention", "an abstention ends after a timeout",
+                at_start<unchanged, simulation::rewriting<replica, withdraws_abstention>>, "abstention-survives"),
+    {"drops-abstention-early", "a replica drops an abstention before a snapshot is past it", "one outcome",
+     at_start<drops_abstentions<true>>, "interrupt,kill"},
     in_scenario("joiner-runs-first", "a new node performs a command before any member", misreading<runs_as_outsider>,
                 "joiner-follows"),
     in_scenario("past-means-performed", "a following replica performs each command that a peer is past",

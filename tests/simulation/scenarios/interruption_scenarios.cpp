@@ -144,18 +144,18 @@ void agrees_without_link(scripted_cluster& cluster) {
   await_failures(cluster, {0, 1, 2}, 1, 5s);
 }
 
-void promise_survives(scripted_cluster& cluster) {
+void abstention_survives(scripted_cluster& cluster) {
   auto is_corrected = std::make_shared<bool>(false);
   supervise(cluster, [is_corrected](node) { return !*is_corrected; });
   cluster.on_message = [&](node from, const caf::message& content) {
     if (from == 0 && content.match_elements<message<schema::OperationReport>>() && !*is_corrected
-        && content.get_as<message<schema::OperationReport>>(0)->getStage() == schema::OperationReport::Stage::PROMISED)
+        && content.get_as<message<schema::OperationReport>>(0)->getStage() == schema::OperationReport::Stage::ABSTAINED)
       *is_corrected = true;
   };
-  for (node at : {1, 2}) // The first promise is that of node a, which then receives no other.
+  for (node at : {1, 2}) // The first abstention is that of node a, which then receives no other.
     cluster.host(at).slow_down_disk(300ms);
   cluster.send(0, "DEL risky:1");
-  cluster.wait_until("node a promises", 10s, [&] { return *is_corrected; });
+  cluster.wait_until("node a abstains", 10s, [&] { return *is_corrected; });
   cluster.wait(10ms);
   isolate(cluster, 0, true);
   await_failures(cluster, {1, 2}, 1, 10s);
@@ -412,7 +412,7 @@ node add_joiner(scripted_cluster& cluster) {
   return joiner;
 }
 
-// The command would succeed on the joiner, whose promise no member needs.
+// The command would succeed on the joiner, whose abstention no member needs.
 void joiner_follows(scripted_cluster& cluster) {
   auto joiner = add_joiner(cluster);
   supervise(cluster, [joiner](node at) { return at != joiner; });
@@ -447,10 +447,10 @@ constexpr scenario all_interruption_scenarios[] = {
   {"failure-waits-for-replica", "the status names a missing replica, and the command fails when that replica returns",
    waits_for_missing_replica},
   {"failure-without-link", "a command fails although two replicas have no link to each other", agrees_without_link},
-  {"promise-survives", "a promise outlasts five minutes of silence and a power cut", promise_survives},
+  {"abstention-survives", "an abstention outlasts five minutes of silence and a power cut", abstention_survives},
   {"batch-crashes-again-and-again", "the 16th failure in a batch also fails the rest of that batch", long_batch},
   {"stuck-database-exports",
-   "a stuck replica exports its database for the replica whose promise is missing",
+   "a stuck replica exports its database for the replica whose abstention is missing",
    stuck_database_exports,
    {.options = "spare-limit = \"64KiB\"\n[replica]\nsnapshot-after = \"16KiB\"",
     .machine = []() -> state_machine_definition { return stored::described<stored::counter>(); }}},
@@ -469,10 +469,10 @@ constexpr scenario all_interruption_scenarios[] = {
   {"command-crashes-some", "a command that crashes two of three replicas does not fail, and they skip it after a minute",
    crashes_some},
   {"all-killed-during-command", "one kill of all nodes fails no command, and causes no pause", one_kill_fails_nothing},
-  {"killed-after-command", "a replica that is killed after a command never promises it", killed_after_command},
+  {"killed-after-command", "a replica that is killed after a command never abstains from it", killed_after_command},
   {"killed-without-page", "a process without a page makes the page of an earlier one invalid", killed_without_page},
   {"killed-after-note", "a replica removes its note before it performs a later command", killed_after_note},
-  {"stopped-after-command", "a replica that crashes in a replay never promises", stopped_after_command},
+  {"stopped-after-command", "a replica that crashes in a replay never abstains", stopped_after_command},
   {"joiner-follows", "a new node is never the first to perform a command, and takes part once it is a member", joiner_follows},
   {"joiner-misses-two-failures", "a new node fetches a snapshot if a later failure hides the outcome of a command",
    joiner_misses_two_failures},

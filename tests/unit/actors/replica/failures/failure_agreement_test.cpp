@@ -34,16 +34,16 @@ TEST_CASE("replicas with different causes agree on one error") {
   auto a = stuck(1), b = stuck(2, interruption_cause::MEMORY), c = stuck(3, interruption_cause::STORAGE);
   for (int round = 0; round < 3; ++round)
     exchange({&a, &b, &c});
-  auto failures = b.promised().failures_in(risky.slot);
+  auto failures = b.abstentions().failures_in(risky.slot);
   CHECK(failures.error_of(risky).find("out of memory") != std::string::npos);
   for (auto* each : {&a, &c}) {
     each->on_report(*b.report_past(risky.slot + 1, failures));
     CHECK(each->judge(batch, start) == action::perform);
-    CHECK(each->promised().failures_in(risky.slot) == failures);
+    CHECK(each->abstentions().failures_in(risky.slot) == failures);
   }
 }
 
-TEST_CASE("no replica promises while another one cannot, so all keep trying") {
+TEST_CASE("no replica abstains while another one cannot, so all keep trying") {
   auto a = stuck(1), b = stuck(2);
   failure_agreement c{3, {}, {std::nullopt, frontier_note::interruption{risky, interruption_cause::CRASH, 2}}, 4min};
   for (int round = 0; round < 3; ++round)
@@ -51,19 +51,19 @@ TEST_CASE("no replica promises while another one cannot, so all keep trying") {
   CHECK(a.standstill_in(batch)->unable == node_set{3});
   CHECK(a.judge(batch, start + 59s) == action::wait);
   CHECK(a.judge(batch, start + 60s) == action::perform);
-  CHECK_FALSE(a.promised().reaches(1));
+  CHECK_FALSE(a.abstentions().reaches(1));
 }
 
-TEST_CASE("a replica that has promised performs the operation once a peer has finished it, also in a replay") {
+TEST_CASE("a replica that has abstained performs the operation once a peer has finished it, also in a replay") {
   auto a = stuck(1), b = stuck(2), c = stuck(3);
   exchange({&a, &b, &c});
-  REQUIRE(c.promised().open_in(risky.slot));
+  REQUIRE(c.abstentions().open_in(risky.slot));
   CHECK(c.judge(batch, start + 100h) == action::wait);
   c.on_report(*a.report_past(risky.slot + 1, {}));
   CHECK(c.judge(batch, start) == action::perform);
-  failure_agreement replaying{3, promises{*c.promised().to_message(3)}, {}, 4min};
+  failure_agreement replaying{3, abstentions{*c.abstentions().to_message(3)}, {}, 4min};
   CHECK(replaying.judge(batch, start) == action::perform);
-  CHECK(replaying.promised().failures_in(risky.slot).empty());
+  CHECK(replaying.abstentions().failures_in(risky.slot).empty());
 }
 
 TEST_CASE("the pause after a time limit is as long as the next attempt") {
@@ -85,13 +85,13 @@ TEST_CASE("after a peer's success, a replica tries once at once, and then waits"
 }
 
 TEST_CASE("a replica that has dropped an entry follows its peers up to that slot") {
-  promises full;
-  for (slot_number slot = risky.slot; slot <= risky.slot + promises::max_size; ++slot) {
-    CHECK(full.has_space(risky.slot) == (slot < risky.slot + promises::max_size));
-    full.set({{slot}}, promises::outcome::FAILED);
+  abstentions full;
+  for (slot_number slot = risky.slot; slot <= risky.slot + abstentions::max_size; ++slot) {
+    CHECK(full.has_space(risky.slot) == (slot < risky.slot + abstentions::max_size));
+    full.set({{slot}}, abstentions::outcome::FAILED);
   }
   CHECK(full.to_message(1).size_bytes() < 4000);
-  failure_agreement subject{1, promises{*full.to_message(1)}, {}, 4min};
+  failure_agreement subject{1, abstentions{*full.to_message(1)}, {}, 4min};
   CHECK_FALSE(subject.is_ordinary(risky.slot, members));
   CHECK(subject.judge(batch, start) == action::wait);
   report_success(subject);
@@ -155,30 +155,30 @@ TEST_CASE("a lone replica tries once more, unless the cause was a limit") {
                                         {interruption_cause::TIME_LIMIT, 1u, true}}) {
     auto subject = stuck(1, cause, attempts);
     CHECK(subject.judge({risky.slot, alone, 1}, start) == action::perform);
-    CHECK(subject.promised().reaches(1) == fails);
+    CHECK(subject.abstentions().reaches(1) == fails);
   }
 }
 
-TEST_CASE("a replica promises only at its frontier, as a member with space, and not after a peer's success") {
+TEST_CASE("a replica abstains only at its frontier, as a member with space, and not after a peer's success") {
   const node_set others{2, 3};
-  promises full;
-  for (uint32_t index = 0; index < promises::max_size; ++index)
-    full.set({{1, 0, index}}, promises::outcome::PERFORMED);
+  abstentions full;
+  for (uint32_t index = 0; index < abstentions::max_size; ++index)
+    full.set({{1, 0, index}}, abstentions::outcome::PERFORMED);
   auto usual = stuck(1), past = with_frontier(1, operation_id{6}, interruption_cause::CRASH, 2), outdone = stuck(1);
   failure_agreement without_space{1, full, {risky, frontier_note::interruption{risky}}, 4min};
   for (auto* each : {&usual, &past, &outdone, &without_space})
-    each->on_report(*report_of(2, risky, stage::PROMISED));
+    each->on_report(*report_of(2, risky, stage::ABSTAINED));
   report_success(outdone);
-  CHECK(usual.would_promise(batch));
-  CHECK_FALSE(usual.would_promise({risky.slot, others, 1}));
+  CHECK(usual.would_abstain(batch));
+  CHECK_FALSE(usual.would_abstain({risky.slot, others, 1}));
   for (auto* each : {&past, &outdone, &without_space})
-    CHECK_FALSE(each->would_promise(batch));
+    CHECK_FALSE(each->would_abstain(batch));
 }
 
-TEST_CASE("only a promise of the same operation counts, and the latest report of a peer") {
+TEST_CASE("only an abstention of the same operation counts, and the latest report of a peer") {
   auto subject = stuck(1);
-  subject.on_report(*report_of(2, {5, 1, 1}, stage::PROMISED));
-  CHECK_FALSE(subject.would_promise(batch));
+  subject.on_report(*report_of(2, {5, 1, 1}, stage::ABSTAINED));
+  CHECK_FALSE(subject.would_abstain(batch));
   subject.on_report(*report_of(2, risky, stage::WILLING));
   subject.on_report(*report_of(2, risky, stage::FOLLOWING));
   subject.on_report(*report_of(2, {4}, stage::STUCK));
@@ -187,18 +187,18 @@ TEST_CASE("only a promise of the same operation counts, and the latest report of
   subject.on_report(*report_of(3, risky, stage::WILLING));
   CHECK(subject.judge(batch, start) == action::wait);
   CHECK(subject.standstill_in(batch)->missing == node_set{2, 3});
-  subject.on_report(*report_of(3, risky, stage::PROMISED));
+  subject.on_report(*report_of(3, risky, stage::ABSTAINED));
   CHECK(subject.judge(batch, start) == action::wait);
-  subject.on_report(*report_of(2, risky, stage::PROMISED, interruption_cause::MEMORY));
+  subject.on_report(*report_of(2, risky, stage::ABSTAINED, interruption_cause::MEMORY));
   CHECK(subject.judge(batch, start) == action::perform);
-  CHECK(subject.promised().failures_in(risky.slot).all().front() == failed_operation{risky, interruption_cause::MEMORY});
-  auto revision = subject.promised().revision();
-  CHECK((subject.judge(batch, start) == action::perform && subject.promised().revision() == revision));
+  CHECK(subject.abstentions().failures_in(risky.slot).all().front() == failed_operation{risky, interruption_cause::MEMORY});
+  auto revision = subject.abstentions().revision();
+  CHECK((subject.judge(batch, start) == action::perform && subject.abstentions().revision() == revision));
 }
 
-TEST_CASE("a promise holds without a note") {
-  promises open;
-  open.set({risky}, promises::outcome::UNKNOWN);
+TEST_CASE("an abstention holds without a note") {
+  abstentions open;
+  open.set({risky}, abstentions::outcome::UNKNOWN);
   CHECK(failure_agreement{1, open, {}, 4min}.judge(batch, start) == action::wait);
 }
 
@@ -216,22 +216,22 @@ TEST_CASE("a replica outside the configuration adopts the failures of its slot, 
     failure_agreement subject{4, {}, {}, 4min};
     subject.on_report(*stuck(3).report_past(9, failure_in(slot)));
     CHECK(subject.judge(batch, start) == (slot > risky.slot ? action::fetch_snapshot : action::perform));
-    CHECK(subject.promised().reaches(1) == (slot == risky.slot));
+    CHECK(subject.abstentions().reaches(1) == (slot == risky.slot));
   }
 }
 
 TEST_CASE("a replica needs a snapshot for failures that it would forget again") {
-  promises full;
-  for (slot_number slot = risky.slot; slot <= risky.slot + promises::max_size; ++slot)
-    full.set({{slot}}, promises::outcome::FAILED);
+  abstentions full;
+  for (slot_number slot = risky.slot; slot <= risky.slot + abstentions::max_size; ++slot)
+    full.set({{slot}}, abstentions::outcome::FAILED);
   failure_agreement subject{1, full, {}, 4min};
   subject.on_report(*stuck(3).report_past(9, failure_in(risky.slot)));
   CHECK(subject.judge(batch, start) == action::fetch_snapshot);
 }
 
 TEST_CASE("a report names the failures that precede the operation in its slot, or else the earlier ones") {
-  promises failed;
-  failed.set({{risky.slot}}, promises::outcome::FAILED);
+  abstentions failed;
+  failed.set({{risky.slot}}, abstentions::outcome::FAILED);
   failure_agreement second{1, failed, {risky, frontier_note::interruption{risky}}, 4min}, first = stuck(1);
   for (auto* each : {&first, &second}) {
     each->judge(batch, start);
@@ -240,9 +240,9 @@ TEST_CASE("a report names the failures that precede the operation in its slot, o
   }
 }
 
-TEST_CASE("a replica that has learned of a success neither promises nor pauses in a replay") {
-  promises known;
-  known.set({risky}, promises::outcome::PERFORMED);
+TEST_CASE("a replica that has learned of a success neither abstains nor pauses in a replay") {
+  abstentions known;
+  known.set({risky}, abstentions::outcome::PERFORMED);
   CHECK(pause_of({1, known, {risky, frontier_note::interruption{risky}}, 4min}) == 0s);
 }
 

@@ -136,7 +136,7 @@ TEST_CASE_FIXTURE(fixture, "a batch without commands or under rules 1 never wait
   CHECK_FALSE(admits());
 }
 
-TEST_CASE_FIXTURE(fixture, "a promise is reported only when it is durable, and its outcome is stored before the batch") {
+TEST_CASE_FIXTURE(fixture, "an abstention is reported only when it is durable, and its outcome is stored before the batch") {
   start_with(stuck);
   CHECK_FALSE(admits());
   CHECK_FALSE(admits());
@@ -146,7 +146,7 @@ TEST_CASE_FIXTURE(fixture, "a promise is reported only when it is durable, and i
   CHECK(sent() == std::vector{stage::WILLING});
   disk.waits = true;
   auto before = resumptions;
-  receive(1, risky, stage::PROMISED);
+  receive(1, risky, stage::ABSTAINED);
   CHECK(resumptions == before + 1);
   CHECK_FALSE(admits());
   CHECK(sent().empty());
@@ -154,18 +154,18 @@ TEST_CASE_FIXTURE(fixture, "a promise is reported only when it is durable, and i
   disk.finish_one(disk::lane::background);
   run();
   CHECK_FALSE(admits());
-  CHECK(sent() == std::vector{stage::PROMISED});
-  receive(2, risky, stage::PROMISED);
+  CHECK(sent() == std::vector{stage::ABSTAINED});
+  receive(2, risky, stage::ABSTAINED);
   CHECK(admits());
-  CHECK(frontier_files::read_promises(disk.files(), "/data", 0)->failures_in(risky.slot).find(risky));
+  CHECK(frontier_files::read_abstentions(disk.files(), "/data", 0)->failures_in(risky.slot).find(risky));
   CHECK(snapshots == 0);
 }
 
 TEST_CASE_FIXTURE(fixture, "the replicas of the slot decide, and not those of the latest configuration") {
-  SUBCASE("a failure needs the promise of a replica that will leave") {
+  SUBCASE("a failure needs the abstention of a replica that will leave") {
     state_of(state).members.add(nodes_of({0, 1}, 1), 100);
     start_with(stuck);
-    receive(1, risky, stage::PROMISED);
+    receive(1, risky, stage::ABSTAINED);
   }
   SUBCASE("a replica that will join follows the others") {
     state_of(state).members = configurations{nodes_of({1, 2})};
@@ -282,8 +282,8 @@ TEST_CASE_FIXTURE(fixture, "any other batch waits only briefly for the repetitio
     service->on_round(6);
   }
   SUBCASE("an operation that has failed") {
-    promises failed;
-    failed.set({risky}, promises::outcome::FAILED);
+    abstentions failed;
+    failed.set({risky}, abstentions::outcome::FAILED);
     REQUIRE(!frontier_files::open(disk.files(), nullptr, "/data", 0)->files->store(failed));
     start_with(stuck);
   }

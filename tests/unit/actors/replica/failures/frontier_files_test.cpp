@@ -33,9 +33,9 @@ struct host {
     storage.cut_power();
     pages.clear();
   }
-  void store_promise() {
-    found.promised.set({risky}, promises::outcome::UNKNOWN);
-    REQUIRE(!found.files->store(found.promised));
+  void store_abstention() {
+    found.abstained.set({risky}, abstentions::outcome::UNKNOWN);
+    REQUIRE(!found.files->store(found.abstained));
   }
   bool is_durable() const {
     return std::ranges::all_of(storage.copy(), [this](auto& file) { return storage.is_synced(file.first); });
@@ -89,24 +89,24 @@ TEST_CASE_FIXTURE(host, "a start that cannot store its token fails, and keeps th
   CHECK(start().frontier == after_risky);
 }
 
-TEST_CASE_FIXTURE(host, "the note and the promises are durable when their functions return, also on a full disk") {
+TEST_CASE_FIXTURE(host, "the note and the abstentions are durable when their functions return, also on a full disk") {
   start();
   storage.fill(0);
   REQUIRE(!found.files->write_note(frontier_note{risky}.encode(owner)));
   CHECK(is_durable());
   REQUIRE(!found.files->remove_note());
   CHECK(is_durable());
-  store_promise();
+  store_abstention();
   CHECK(is_durable());
   start();
-  CHECK(found.promised.open_in(risky.slot));
+  CHECK(found.abstained.open_in(risky.slot));
   storage.behaviour().error_per_million = 1'000'000;
   CHECK(found.files->remove_note());
 }
 
-TEST_CASE_FIXTURE(host, "a start syncs the promises that a killed process has only written") {
+TEST_CASE_FIXTURE(host, "a start syncs the abstentions that a killed process has only written") {
   start();
-  store_promise();
+  store_abstention();
   auto file = files->open(directory + "/promises");
   const std::array<std::byte, 1> other{std::byte{1}};
   const std::span<const std::byte> part{other};
@@ -133,9 +133,9 @@ TEST_CASE_FIXTURE(host, "a note of the wrong size is replaced") {
   CHECK(storage.copy().at(directory + "/note").size() == disk::block_bytes);
 }
 
-TEST_CASE_FIXTURE(host, "promises that are missing, damaged or foreign stop the start") {
+TEST_CASE_FIXTURE(host, "abstentions that are missing, damaged or foreign stop the start") {
   start();
-  CHECK_FALSE(frontier_files::read_promises(*files, "/data", owner + 1));
+  CHECK_FALSE(frontier_files::read_abstentions(*files, "/data", owner + 1));
   SUBCASE("missing") {
     change([](auto& image) { image.erase(directory + "/promises"); });
   }

@@ -1,13 +1,15 @@
-#include "synod/actors/replica/failures/promises.hpp"
+#include "violations.hpp"
+
+#include "synod/actors/replica/failures/abstentions.hpp"
 
 #include <doctest/doctest.h>
 
-namespace synod::promises_test {
+namespace synod::abstentions_test {
 
-using outcome = promises::outcome;
+using outcome = abstentions::outcome;
 
-TEST_CASE("each change of a promise needs a write, and a repetition needs none") {
-  promises all;
+TEST_CASE("each change of an abstention needs a write, and a repetition needs none") {
+  abstentions all;
   all.set({{7}}, outcome::UNKNOWN);
   all.set({{5}}, outcome::UNKNOWN);
   all.set({{5}}, outcome::UNKNOWN);
@@ -21,8 +23,16 @@ TEST_CASE("each change of a promise needs a write, and a repetition needs none")
   CHECK((all.reaches(7) && !all.reaches(8)));
 }
 
+TEST_CASE("a known outcome never changes") {
+  for (auto [first, second] : {std::pair{outcome::FAILED, outcome::PERFORMED}, {outcome::PERFORMED, outcome::UNKNOWN}}) {
+    abstentions all;
+    all.set({{5}}, first);
+    CHECK(test::violated_by([&, next = second] { all.set({{5}}, next); }) == "one outcome");
+  }
+}
+
 TEST_CASE("the failures before an operation are those of its slot") {
-  promises all;
+  abstentions all;
   for (operation_id id : {operation_id{4, 0, 1}, {5, 0, 1}, {5, 0, 3}})
     all.set({id}, outcome::FAILED);
   all.set({{5, 0, 2}}, outcome::PERFORMED);
@@ -30,9 +40,9 @@ TEST_CASE("the failures before an operation are those of its slot") {
   CHECK((found.all().size() == 1 && found.find({5, 0, 1})));
 }
 
-TEST_CASE("the oldest promise is dropped only beyond the limit") {
-  promises all;
-  for (slot_number slot = 10; slot < 10 + promises::max_size; ++slot)
+TEST_CASE("the oldest abstention is dropped only beyond the limit") {
+  abstentions all;
+  for (slot_number slot = 10; slot < 10 + abstentions::max_size; ++slot)
     all.set({{slot}}, outcome::FAILED);
   CHECK((!all.may_have_forgotten(10) && !all.has_space(10) && all.has_space(11)));
   all.set({{1000}}, outcome::FAILED);
@@ -40,4 +50,4 @@ TEST_CASE("the oldest promise is dropped only beyond the limit") {
   CHECK((all.may_have_forgotten(10) && !all.may_have_forgotten(11) && !all.outcome_of({10})));
 }
 
-} // namespace synod::promises_test
+} // namespace synod::abstentions_test

@@ -1,16 +1,18 @@
-#include "synod/actors/replica/failures/promises.hpp"
+#include "synod/actors/replica/failures/abstentions.hpp"
+
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 
 #include <algorithm>
 
 namespace synod {
 
-promises::promises(schema::Promises::Reader stored) : forgotten_below_{stored.getForgottenBelow()} {
+abstentions::abstentions(schema::Abstentions::Reader stored) : forgotten_below_{stored.getForgottenBelow()} {
   for (auto one : stored.getEntries())
     entries_.push_back({{operation_id::of(one), one.getCause()}, one.getOutcome()});
 }
 
-message<schema::Promises> promises::to_message(node_id owner) const {
-  builder<schema::Promises> stored{4096};
+message<schema::Abstentions> abstentions::to_message(node_id owner) const {
+  builder<schema::Abstentions> stored{4096};
   stored->setNode(owner);
   stored->setForgottenBelow(forgotten_below_);
   auto list = stored->initEntries(static_cast<unsigned>(entries_.size()));
@@ -22,8 +24,11 @@ message<schema::Promises> promises::to_message(node_id owner) const {
   return stored.finish();
 }
 
-void promises::set(const failed_operation& subject, outcome result) {
-  auto at = std::ranges::lower_bound(entries_, subject.operation, {}, [](auto& known) { return known.subject.operation; });
+void abstentions::set(const failed_operation& subject, outcome result) {
+  auto known = outcome_of(subject.operation).value_or(outcome::UNKNOWN);
+  check_invariant(known == outcome::UNKNOWN || known == result, "one outcome", "the stored outcome would change; {}",
+                  to_string(subject.operation));
+  auto at = std::ranges::lower_bound(entries_, subject.operation, {}, [](auto& one) { return one.subject.operation; });
   if (at == entries_.end() || at->subject.operation != subject.operation)
     entries_.insert(at, {subject, result});
   else if (at->subject != subject || at->result != result)
@@ -37,28 +42,28 @@ void promises::set(const failed_operation& subject, outcome result) {
   }
 }
 
-std::optional<failed_operation> promises::open_in(slot_number slot) const {
+std::optional<failed_operation> abstentions::open_in(slot_number slot) const {
   for (auto& [subject, result] : entries_)
     if (subject.operation.slot == slot && result == outcome::UNKNOWN)
       return subject;
   return std::nullopt;
 }
 
-std::optional<promises::outcome> promises::outcome_of(const operation_id& id) const {
+std::optional<abstentions::outcome> abstentions::outcome_of(const operation_id& id) const {
   for (auto& [subject, result] : entries_)
     if (subject.operation == id)
       return result;
   return std::nullopt;
 }
 
-std::set<slot_number> promises::slots() const {
+std::set<slot_number> abstentions::slots() const {
   std::set<slot_number> all;
   for (auto& known : entries_)
     all.insert(known.subject.operation.slot);
   return all;
 }
 
-slot_failures promises::failures_before(const operation_id& end) const {
+slot_failures abstentions::failures_before(const operation_id& end) const {
   slot_failures found;
   for (auto& [subject, result] : entries_)
     if (subject.operation.slot == end.slot && subject.operation < end && result == outcome::FAILED)

@@ -1,4 +1,4 @@
-// A replica's durable promises not to perform an operation, and their outcomes.
+// The operations from which a replica has durably abstained, and their outcomes.
 #pragma once
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
@@ -11,26 +11,28 @@
 
 namespace synod {
 
-/// The operations that this replica must not simply perform when it meets them, also in a replay. An entry is a promise whose
+/// A replica that *abstains* from an operation will not be the first to perform it.
+///
+/// The operations that this replica must not simply perform when it meets them, also in a replay. An entry is an abstention whose
 /// outcome is unknown, or has the outcome. A replica that has only followed its peers stores their failures here too.
 ///
 /// Bound: `max_size` entries, which fit into one block of the file. A further entry drops the oldest one. The replica then never
 /// performs that slot or an earlier one alone.
-class promises {
+class abstentions {
 public:
-  using outcome = schema::Promises::Outcome;
+  using outcome = schema::Abstentions::Outcome;
   static constexpr auto& max_size = shrinkable<"replica: stored promises", 128, 3>();
 
-  promises() = default;
-  explicit promises(schema::Promises::Reader stored);
-  message<schema::Promises> to_message(node_id owner) const;
+  abstentions() = default;
+  explicit abstentions(schema::Abstentions::Reader stored);
+  message<schema::Abstentions> to_message(node_id owner) const;
 
-  /// Adds an entry, or replaces that of the same operation.
+  /// Adds an entry, or replaces that of the same operation. A known outcome must not change.
   void set(const failed_operation& subject, outcome result);
   /// Counts the changes, so that the owner knows when to store this object.
   uint64_t revision() const { return revision_; }
 
-  /// Returns the promise in this slot whose outcome is unknown, or `nullopt`.
+  /// Returns the abstention in this slot whose outcome is unknown, or `nullopt`.
   std::optional<failed_operation> open_in(slot_number slot) const;
   std::optional<outcome> outcome_of(const operation_id& id) const;
   /// Returns the failures in the slot of `end` that precede `end`.
