@@ -6,7 +6,10 @@ namespace synod::simulation {
 
 run_options shrink(const run_options& failing, const outcome& first, const registry& known) {
   auto best = failing;
-  auto fails = [&](const run_options& candidate) { return run_in_child(candidate, known).what != outcome::kind::passed; };
+  auto fails = [&](const run_options& candidate) {
+    auto next = run_in_child(candidate, known); // Another failure could have another cause, or hide the first one.
+    return next.what == first.what && std::string_view{next.invariant} == first.invariant;
+  };
   auto try_with = [&](auto change) {
     auto candidate = best;
     change(candidate);

@@ -5,7 +5,7 @@
 
 namespace synod::simulation {
 
-/// Returns options with fewer faults, clients, nodes and seconds that still fail. `first` is the outcome of `failing`.
+/// Returns options with fewer faults, clients, nodes and seconds that fail in the same way. `first` is the outcome of `failing`.
 run_options shrink(const run_options& failing, const outcome& first, const registry& known);
 
 /// Returns the command line that repeats a run.
