@@ -37,6 +37,8 @@ public:
   /// Drops the decisions below `slot_out`, after a snapshot was installed.
   void skip_to(slot_number slot_out);
 
+  /// Returns the slot after the highest stored decision, or 0 if there is none.
+  slot_number end() const { return all_.empty() ? 0 : all_.rbegin()->first + 1; }
   const pvalue_map& all() const { return all_; }
   size_t bytes() const { return bytes_; }
 

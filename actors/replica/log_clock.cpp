@@ -3,11 +3,12 @@
 #include "synod/messages/batch.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace synod {
 
 void log_clock::advance(int64_t now_us) {
-  auto elapsed = at_us_ == 0 ? 0 : std::max<int64_t>(0, now_us - at_us_);
+  auto elapsed = std::exchange(is_running_, true) ? std::max<int64_t>(0, now_us - at_us_) : 0;
   at_us_ = std::max(at_us_, now_us);
   log_us_ += elapsed;
   if (!cluster_)

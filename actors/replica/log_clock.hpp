@@ -51,6 +51,7 @@ private:
 
   int64_t log_us_ = 0;             // log time at at_us_
   int64_t at_us_ = 0;              // by the steady clock
+  bool is_running_ = false;        // at_us_ is set
   int64_t slew_remainder_ = 0;     // thousandths of a microsecond
   std::optional<offsets> cluster_; // cluster time minus the steady clock
 };

@@ -16,23 +16,34 @@ replica::replica(caf::actor_config& config, environment_ptr environment, recover
     comparison_{*environment_,        *execution_,
                 options_.node,        options_.snapshots.directory,
                 comparison_schedule_, std::move(before.comparison)},
-    snapshots_{
-      *this,
-      *environment_,
-      {options_.node, options_.snapshots, options_.snapshot_bytes_per_second, options_.snapshot_chunk_bytes, options_.fresh_state,
-       options_.is_alone},
-      std::move(before.snapshots),
-      {*execution_, comparison_, comparison_schedule_, catch_up_, proposer_, leader_, replicas_, acceptors_, node_, failure_log_},
-      snapshot_callbacks()},
+    snapshots_{*this,
+               *environment_,
+               {options_.node, options_.snapshots, options_.snapshot_bytes_per_second, options_.snapshot_chunk_bytes,
+                options_.fresh_state, options_.is_alone},
+               std::move(before.snapshots),
+               {*execution_, runner_, comparison_, comparison_schedule_, catch_up_, proposer_, leader_, replicas_, acceptors_,
+                node_, failure_log_},
+               snapshot_callbacks()},
     failures_{*this,
               *environment_,
               {options_.node, options_.command_time_limit, options_.snapshots.reserve_bytes},
               std::move(before.frontier),
               parts_for_failures()} {}
 
+/// Returns a handler with the same parameters, which calls `advance` afterwards.
+template <class Handler>
+auto replica::then_advance(Handler handler) {
+  return [&]<class... Ts>(void (Handler::*)(Ts...) const) {
+    return [this, handler](Ts... content) {
+      handler(content...);
+      advance();
+    };
+  }(&Handler::operator());
+}
+
 replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
-  execution_->use_clock(clock());
+  runner_.use_clock(clock());
   execution_->group = options_.group;
   if (execution_->state().machine.traits().is_blocking())
     use_worker();
@@ -41,45 +52,46 @@ replica::behavior_type replica::make_behavior() {
     auto line = fmt::format("{} slot={}", text, slot_out());
     warning_log_.log(line, line, clock().now());
   };
-  set_down_handler([this](const caf::down_msg& down) { on_client_down(down.source); });
+  set_down_handler(then_advance([this](const caf::down_msg& down) { on_client_down(down.source); }));
   delayed_send(this, tick_interval, tick_atom_v);
   snapshots_.start();
   return {
-    [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
     [this](explain_atom, uint64_t slot) { return history_.explain(slot, slot_out()); },
-    [this](const request& request) { on_request(request); },
-    [this](forward_atom, const request& request, uint64_t ack_offset) { on_forward(request, ack_offset); },
-    [this](const message<schema::Query>& query) { on_query(query); },
-    [this](const message<schema::Awaiting>& awaiting) { on_awaiting(awaiting); },
-    [this](const message<schema::Probe>& probe) { on_probe(probe); },
-    [this](const message<schema::Alive>& alive) { on_alive(alive); },
-    [this](const message<schema::Health>& health) { on_health(health); },
-    [this](const message<schema::Subscribe>& request) { on_subscribe(request); },
-    [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) { on_decision(pvalue, ack_offset); },
-    [this](const message<schema::Leading>& leading) { on_leading(leading); },
-    [this](const message<schema::Heartbeat>& heartbeat) { on_heartbeat(heartbeat); },
-    [this](const message<schema::Reminder>& reminder) { on_reminder(reminder); },
-    [this](const message<schema::Resend>& request) { on_resend(request); },
-    [this](const message<schema::AskReceived>& question) { note_ack_offset(question->getAckOffset()); },
-    [this](const message<schema::Received>& received) { on_received(received); },
-    [this](const message<schema::Highest>& highest) { on_highest(highest); },
-    [this](const message<schema::Leased>& lease) { on_leased(lease); },
-    [this](const message<schema::Learned>& learned) { on_learned(learned); },
-    [this](not_kept_atom, uint64_t slot) { on_not_kept(slot); },
-    [this](const message<schema::AskSnapshot>& request) { snapshots_.on_ask_snapshot(request); },
-    [this](const message<schema::SnapshotChunk>& chunk) { snapshots_.on_snapshot_chunk(chunk); },
-    [this](const message<schema::Raise>& raise) { on_operator_request("Raise", raise); },
-    [this](const message<schema::Compare>& request) { on_operator_request("Compare", request); },
-    [this](const message<schema::RepairLog>& request) { on_repair_log(request); },
-    [this](const message<schema::StateDigest>& report) { on_state_digest(report); },
-    [this](const message<schema::OperationReport>& report) { on_operation_report(report); },
-    [](const io_completed& completion) { completion.then(completion.failure); },
     [this](loaded_atom) { return snapshots_.on_await_start(); },
-    [this](wake_atom) { on_wake(); },
-    [this](turn_atom) { on_turn(); },
-    [this](follow_atom, uint64_t window_bytes) { on_follow(window_bytes); },
-    [this](tick_atom) { on_tick(); },
+    [this](const request& request) { on_request(request); },
+    then_advance([this](const peer& change) { on_peer(change); }),
+    then_advance([this](forward_atom, const request& request, uint64_t ack_offset) { on_forward(request, ack_offset); }),
+    then_advance([this](const message<schema::Query>& query) { on_query(query); }),
+    then_advance([this](const message<schema::Awaiting>& awaiting) { on_awaiting(awaiting); }),
+    then_advance([this](const message<schema::Probe>& probe) { on_probe(probe); }),
+    then_advance([this](const message<schema::Alive>& alive) { on_alive(alive); }),
+    then_advance([this](const message<schema::Health>& health) { on_health(health); }),
+    then_advance([this](const message<schema::Subscribe>& request) { on_subscribe(request); }),
+    then_advance(
+      [this](decision_atom, const message<schema::Pvalue>& pvalue, uint64_t ack_offset) { on_decision(pvalue, ack_offset); }),
+    then_advance([this](const message<schema::Leading>& leading) { on_leading(leading); }),
+    then_advance([this](const message<schema::Heartbeat>& heartbeat) { on_heartbeat(heartbeat); }),
+    then_advance([this](const message<schema::Reminder>& reminder) { on_reminder(reminder); }),
+    then_advance([this](const message<schema::Resend>& request) { on_resend(request); }),
+    then_advance([this](const message<schema::AskReceived>& question) { note_ack_offset(question->getAckOffset()); }),
+    then_advance([this](const message<schema::Received>& received) { on_received(received); }),
+    then_advance([this](const message<schema::Highest>& highest) { reads_.on_highest(highest, clock().now()); }),
+    then_advance([this](const message<schema::Leased>& lease) { on_leased(lease); }),
+    then_advance([this](const message<schema::Learned>& learned) { on_learned(learned); }),
+    then_advance([this](not_kept_atom, uint64_t slot) { on_not_kept(slot); }),
+    then_advance([this](const message<schema::AskSnapshot>& request) { snapshots_.on_ask_snapshot(request); }),
+    then_advance([this](const message<schema::SnapshotChunk>& chunk) { snapshots_.on_snapshot_chunk(chunk); }),
+    then_advance([this](const message<schema::Raise>& raise) { on_operator_request("Raise", raise); }),
+    then_advance([this](const message<schema::Compare>& request) { on_operator_request("Compare", request); }),
+    then_advance([this](const message<schema::RepairLog>& request) { on_repair_log(request); }),
+    then_advance([this](const message<schema::StateDigest>& report) { on_state_digest(report); }),
+    then_advance([this](const message<schema::OperationReport>& report) { on_operation_report(report); }),
+    then_advance([](const io_completed& completion) { completion.then(completion.failure); }),
+    then_advance([](wake_atom) {}),
+    then_advance([this](turn_atom) { on_turn(); }),
+    then_advance([this](follow_atom, uint64_t window_bytes) { on_follow(window_bytes); }),
+    then_advance([this](tick_atom) { on_tick(); }),
   };
 }
 
@@ -103,30 +115,55 @@ void replica::on_exit() {
 
 // -- the paper's handlers (figure 1) ------------------------------------------
 
+// The figure calls propose() after each message. Synod's replica may wait for much more. No handler needs to know what, because
+// this function follows each one, and does all that has become possible. Its steps must be cheap if they have nothing to do.
+void replica::advance() {
+  if (getf(is_shutting_down_flag)) // The handler has reported a fatal error.
+    return;
+  auto start = simulator_hooks::is_simulating ? clock().now() : time_point{};
+  do_possible_work();
+  if (simulator_hooks::is_simulating) [[unlikely]]
+    check_no_work_is_left(start);
+}
+
+void replica::do_possible_work() {
+  snapshots_.resume_install();
+  perform_decided();
+  resume_learning();
+  send_requests();
+  serve_reads();
+  serve_subscribers();
+  step_after_commands();
+  continue_snapshots();
+  send_replies();
+  schedule_expiry();
+  if (runner_.needs_turn(execution_->has_whole_slots()))
+    yield();
+}
+
 // request: add it to `requests`, then propose.
 void replica::on_request(const request& request) {
   using admission = request_service::admission;
-  if (request->isConfiguration())
-    return on_configuration(request);
+  if (request->isConfiguration()) {
+    on_configuration(request);
+    return advance();
+  }
   auto now = clock().now();
   auto added =
     request_service_.add(request, current_sender(), {request->isOpen() && redirects_clients(now), next_cids_known()}, now);
-  if (added == admission::finished) // refused, or a repetition
-    return send_replies();
-  send_requests(); // Calls propose(), or forwards to the replica that proposes.
-  if (events_.enabled())
+  advance(); // Calls propose(), or forwards to the replica that proposes.
+  if (events_.enabled() && added != admission::finished)
     if (auto reason = added == admission::early ? "an earlier request of its session is missing" : cannot_send_requests_now())
       request_service_.report(event_kind::delayed, request, *reason);
 }
 
 // propose(): while slot_in < slot_out + WINDOW, move a batch from `requests` to `proposals` and send it to the leader.
 void replica::propose() {
-  if (!proposes() || !leader_.route(leaders_))
+  if (!leader_.route(leaders_))
     return; // The requests stay queued.
-  if (execution_->is_paused() && !is_blocked())
-    return; // All replicas pause in this command. Proposals would fill the window, and the leader would then transfer its
-            // leadership.
   auto now = clock().now();
+  if (waits(now).pause_proposals())
+    return;
   while (auto proposal = next_proposal(now))
     send_proposals({proposal});
   if (auto next = proposer_.next_proposal_time()) // Some requests wait for a larger batch.
@@ -142,8 +179,8 @@ void replica::on_decision(const message<schema::Pvalue>& pvalue, uint64_t ack_of
   store_decision(pvalue);
   perform_decided();
   if (events_.enabled() && decisions_.has(pvalue->getSlot()))
-    if (auto reason = cannot_perform_now(clock().now()))
-      events_.delayed("decision", *reason, {{"slot", pvalue->getSlot()}, {"slot_out", slot_out()}});
+    if (auto reasons = waits(clock().now()); reasons.stop_batches())
+      events_.delayed("decision", reasons.text(), {{"slot", pvalue->getSlot()}, {"slot_out", slot_out()}});
 }
 
 // The figure's loop: while slot_out is decided, return a losing proposal to `requests` and perform the decided value.
@@ -152,20 +189,18 @@ void replica::perform_decided() {
   while (decisions_.has(slot_out())) {
     auto now = clock().now();
     snapshots_.run_background_tasks(now);
-    if (cannot_perform_now(now))
-      break; // The next ack, tick or installed snapshot resumes the loop.
+    if (waits(now).stop_batches())
+      break;
     auto decided = decisions_.at(slot_out());
     auto is_new = !execution_->is_in_batch();
     if (!(is_new ? failures_.admit(decided, now) : failures_.may_continue(now)))
-      break; // An operation of this batch may have to fail. A report, a disk job or a tick resumes the loop.
+      break; // An operation of this batch may have to fail.
     if (is_new)
       proposer_.on_decided(decided, now);
     perform(decided, now);
   }
   if (slot_out() != before)
-    after_performing(); // Proposes again, because the window has moved.
-  if (!execution_->can_perform())
-    yield();
+    after_performing();
 }
 
 // perform(): apply the commands that were not performed before, send their responses, and increment slot_out.
@@ -191,7 +226,6 @@ bool replica::proposes() const {
 
 /// Proposes the queued requests, or forwards them to the replica that proposes (section 4.4).
 void replica::send_requests() {
-  send_replies(); // for the requests that `requeue` has found to be performed
   if (proposes())
     return propose();
   requests_.hold_writes(false);
@@ -232,7 +266,7 @@ proposer::replica_view replica::view_for_proposer(const batch_stamps::stamp& sta
           .key_for_hashes = stamp.key_for_hashes,
           .comparison = stamp.comparison,
           // A blocked replica keeps all that it has proposed. With a full window, the leader turns to another replica.
-          .should_fill_window = requests_.bytes() >= options_.waiting_limit_bytes && is_blocked()};
+          .should_fill_window = requests_.bytes() >= options_.waiting_limit_bytes && waits(now).fill_window()};
 }
 
 /// Sends proposals in slot order while flow control allows. `on_received` and `on_tick` send the rest.
@@ -281,11 +315,9 @@ void replica::propose_forwarded(const request& request) {
   if (request->isConfiguration() && leader_.refuses_writes(clock().now())) { // Blocked proposals may occupy the whole window.
     proposer_.restart(slot_out());
     request_service_.requeue(next_cids_known());
-    send_replies();
   }
   if (auto added = requests_.add(request, nullptr, true, next_cids_known()); added != request_table::outcome::taken)
     ignore(added == request_table::outcome::repeated ? "it is already in progress" : requests_.refusal_reason());
-  propose();
 }
 
 // The local node actor requests a reconfiguration. It repeats the request until it is decided, so it may be dropped here.
@@ -305,8 +337,7 @@ void replica::on_configuration(const request& request) {
 template <class Schema>
 void replica::on_operator_request(const char* subject, const message<Schema>& content) {
   if (proposes()) {
-    if (stamps_.on_request(*content))
-      propose();
+    stamps_.on_request(*content);
   } else if (auto* to = leader_.proposer(replicas_); to && !replicas_.has(current_sender())) {
     send(to->handle, content);
   } else {
@@ -339,7 +370,7 @@ std::optional<std::string_view> replica::cannot_send_requests_now() {
                                        : "no proposing replica is connected";
   if (!leader_.route(leaders_))
     return "no leader is connected";
-  if (execution_->is_paused() && !is_blocked())
+  if (waits(clock().now()).pause_proposals())
     return "a long command is being performed";
   if (!log_clock_.has_cluster_time())
     return "the leader has not reported cluster time";
@@ -378,7 +409,6 @@ void replica::on_resend(const message<schema::Resend>& request) {
     send_proposals(proposer_.unsent());
   } else if (!proposes() && requests_.on_resend(request->getReminder(), next_cids_known())) {
     mark_rare<"replica: forwards a lost request again">();
-    send_requests();
   } else {
     events_.ignored("Resend", "the value is decided, or another copy is in flight", {{"node", node_ref{request->getNode()}}});
   }
@@ -400,36 +430,26 @@ void replica::store_decision(const message<schema::Pvalue>& pvalue) {
   }
 }
 
-/// Returns why no slot can be performed now, or `nullopt`.
-std::optional<std::string_view> replica::cannot_perform_now(time_point now) const {
-  if (!decisions_.has(slot_out()))
-    return "an earlier decision is missing";
-  if (!execution_->has_state())
-    return "this replica needs a snapshot first";
-  if (snapshots_.delays_batches())
-    return "writes wait for a snapshot";
-  if (auto& tasks = execution_->tasks();
-      tasks.is_blocked() || (execution_->is_paused() && tasks.paused() != execution::task::batch))
-    return "the state machine is busy";
-  if (clients_.should_pause(now))
-    return "a client must acknowledge earlier replies first";
-  if (!execution_->can_perform())
-    return "other actors run first";
-  return std::nullopt;
-}
-
-/// Returns whether the next slot is decided, but other actors, a paused task or other replicas run first.
-bool replica::waits_for_turn() const {
-  return (!execution_->can_perform() || execution_->is_paused() || failures_.is_waiting()) && decisions_.has(slot_out());
-}
-
-/// Returns whether this replica waits for something that other replicas need not wait for. It must then keep proposing, and must
-/// let its leader transfer its leadership once the window is full. Otherwise one slow query or hung disk would stop the whole
-/// cluster.
-bool replica::is_blocked() const {
-  auto& tasks = execution_->tasks();
-  return (execution_->is_paused() && (tasks.has_worker() || tasks.paused() == execution::task::query))
-         || (snapshots_.files().delays_writes() && !snapshots_.hold().is_active()) || failures_.is_waiting();
+/// Returns all reasons for which writes wait. wait_reason.hpp has their effects.
+wait_reasons replica::waits(time_point now) const {
+  auto& tasks = runner_.tasks();
+  auto paused = tasks.paused();
+  auto is_decided = decisions_.has(slot_out());
+  wait_reasons all;
+  all.set(wait_reason::no_decision, !is_decided);
+  all.set(wait_reason::no_state, !execution_->has_state());
+  all.set(wait_reason::snapshot, snapshots_.delays_batches());
+  all.set(wait_reason::query, paused == runner::task::query);
+  all.set(wait_reason::background_task, paused == runner::task::background);
+  all.set(wait_reason::blocking_call, tasks.is_in_blocking_call());
+  all.set(wait_reason::slow_client, is_decided && clients_.should_pause(now));
+  all.set(wait_reason::turn_is_over, is_decided && !runner_.present_turn().allows_batches());
+  all.set(wait_reason::other_replicas, failures_.is_waiting());
+  all.set(wait_reason::long_command, paused == runner::task::batch && !tasks.has_worker());
+  all.set(wait_reason::command_in_worker, paused == runner::task::batch && tasks.has_worker());
+  all.set(wait_reason::held_writes, snapshots_.hold().is_active());
+  all.set(wait_reason::unheld_snapshot, snapshots_.files().delays_writes() && !snapshots_.hold().is_active());
+  return all;
 }
 
 /// Passes the result of `perform`, which started at `now`, to the parts that the paper does not have.
@@ -438,6 +458,7 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
   progress_.log_version(decided->getSlot());
   if (execution_->is_in_batch())
     return; // The next turn continues with this slot.
+  lasting_.follow(execution_->state());
   decisions_.next(decided->getSlot());
   history_.performed(decided, environment_->wall_clock_ms());
   announce_configuration();
@@ -446,7 +467,7 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
     if (execution_->state().engine.is_released()) // Another engine can start only from a commit after this slot.
       snapshots_.want_durable(slot_out());
   }
-  snapshots_.performed(decided.size_bytes(), execution_->last_batch_work());
+  snapshots_.performed(decided.size_bytes(), runner_.batch_work());
   comparison_.on_performed(execution_->take_failed_writes());
   if (auto mark = decided->getValue().getComparison(); mark != comparison_schedule::mark::NONE)
     snapshots_.start_comparison(mark, now);
@@ -454,16 +475,11 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
   send_replies();
 }
 
-/// Resumes everything that waits for slot_out to advance.
+/// Reports the new slot_out to the parts and peers that wait for it.
 void replica::after_performing() {
   log_clock_.on_log_time(execution_->state().log_time, clock().now());
   failures_.on_performed();
-  send_requests();
-  serve_reads();
-  serve_subscribers();
-  schedule_expiry();
-  snapshots_.take();
-  step_in_background();
+  has_postponed_work_ = true;
   if (catch_up_.is_leader_range_done(slot_out())) {
     report_performed(); // The leader needs the new slot_out before it can decide the next range.
     ask(catch_up_.continue_with_leader(slot_out(), gap().target));
@@ -506,7 +522,7 @@ void replica::on_heartbeat(const message<schema::Heartbeat>& heartbeat) {
 }
 
 /// Switches to another proposing replica under the same ballot. The previous one may have left holes from slot_out on.
-/// Returns whether it has switched, and has therefore sent all requests again.
+/// Returns whether it has switched, and therefore sends all requests again.
 bool replica::follow_proposer() {
   auto proposer = [this] { return proposes() ? options_.node : leader_.chosen_proposer(); };
   auto before = proposer();
@@ -522,7 +538,7 @@ bool replica::follow_proposer() {
 void replica::on_ballot(ballot active, slot_number free_slot) {
   if (!leader_.on_ballot(active))
     return; // The usual case: the leader has not changed.
-  mark_rare<"replica: the leader changes while a command is paused">(execution_->is_paused());
+  mark_rare<"replica: the leader changes while a command is paused">(runner_.is_paused());
   stamps_.forget_raise();
   catch_up_.on_new_leader();
   leader_.update_proposer(replicas_, catch_up_.lost());
@@ -536,7 +552,6 @@ void replica::restart_requests(slot_number slot_in, const char* reason) {
   events_.changed(proposes() ? "proposing" : "forwarding", reason,
                   {{"leader", node_ref{*leader_.node()}}, {"ballot", *leader_.adopted()}, {"slot_in", slot_in}});
   request_service_.requeue(next_cids_known());
-  send_requests();
 }
 
 } // namespace synod

@@ -13,6 +13,8 @@
 #include "synod/actors/replica/replica_condition.hpp"
 #include "synod/actors/replica/replica_snapshots.hpp"
 #include "synod/actors/replica/request_service.hpp"
+#include "synod/actors/replica/state/lasting_facts.hpp"
+#include "synod/actors/replica/wait_reason.hpp"
 #include "synod/actors/role/diagnostics/log_throttle.hpp"
 #include "synod/actors/role/flow/transfer_watch.hpp"
 #include "synod/actors/role/hosting/intercepted.hpp"
@@ -31,6 +33,9 @@ namespace synod {
 /// A write passes `on_request`, `propose`, the leader and acceptors, `on_decision` and `perform`. Unlike in the paper, a slot
 /// holds a batch, and replicas forward requests to the replica on the active leader's node, so that only one proposes.
 ///
+/// After each handler, `advance` does all that has become possible. `waits` says why the next batch does not
+/// run.
+///
 /// The actor sends and receives. Its state is in parts, which return the messages and disk jobs that they need:
 ///
 ///     request_table     `requests`
@@ -38,7 +43,9 @@ namespace synod {
 ///     proposer          `slot_in`, `proposals`, batching; `batch_stamps` adds log time and version
 ///     decisions         `decisions` that are not performed
 ///     state/            `state`, `slot_out`; performs each command once and in order
-///     reads/            linearizable reads without a slot (section 4.5): Query, Awaiting, Probe, AskHighest, Highest, Leased
+///     runner/           runs the calls of the state machine in turns, on a fiber or in a worker
+///     reads/            linearizable reads without a slot (section 4.5): Query, Awaiting, Probe, AskHighest, Highest, Leased;
+///                       local reads
 ///     catch_up/         obtains missed decisions: Learn, Learned, DecideAgain, keep
 ///     replica_snapshots takes, serves, fetches and loads snapshots (section 4.2): AskSnapshot, SnapshotChunk, Durable;
 ///                       commits a state on disk
@@ -91,6 +98,7 @@ public:
   /// Read access for the web UI and for the simulator's invariant checks.
   struct parts_view {
     const options& limits;
+    const runner& running;
     const request_table& requests;
     const proposer& proposals;
     const synod::decisions& decisions;
@@ -117,6 +125,10 @@ private:
 
   // -- the paper's handlers (figure 1)
 
+  template <class Handler>
+  auto then_advance(Handler handler);
+  void advance();
+  void do_possible_work();
   void on_request(const request& request);
   void propose();
   void on_decision(const message<schema::Pvalue>& pvalue, uint64_t ack_offset);
@@ -149,9 +161,7 @@ private:
   // -- decisions
 
   void store_decision(const message<schema::Pvalue>& pvalue);
-  std::optional<std::string_view> cannot_perform_now(time_point now) const;
-  bool waits_for_turn() const;
-  bool is_blocked() const;
+  wait_reasons waits(time_point now) const;
   void note_performed(const message<schema::Pvalue>& decided, time_point now);
   void after_performing();
   void announce_configuration();
@@ -174,7 +184,6 @@ private:
   void on_awaiting(const message<schema::Awaiting>& awaiting);
   uint64_t transit_bytes(uint64_t from_client, time_point now) const;
   void on_probe(const message<schema::Probe>& probe);
-  void on_highest(const message<schema::Highest>& highest);
   void on_leased(const message<schema::Leased>& lease);
   void serve_reads();
   void on_follow(uint64_t window_bytes);
@@ -189,12 +198,14 @@ private:
   void ask(const catch_up::plan& plan);
   void on_learned(const message<schema::Learned>& learned);
   void perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_number before);
+  void resume_learning();
   void keep_locally(const message<schema::Pvalue>& learned);
   void on_not_kept(slot_number slot);
 
   // -- snapshots
 
   replica_snapshots::callbacks snapshot_callbacks();
+  void continue_snapshots();
   void on_unloaded();
   void on_load_step();
   void on_loaded(time_point now);
@@ -230,15 +241,13 @@ private:
   void use_readers(unsigned threads);
   std::unique_ptr<worker> make_worker(std::function<void()> on_entered);
   void begin_turn();
-  bool has_backlog() const;
   void on_tick();
-  void on_wake();
   void wake_at(time_point when);
   void schedule_expiry();
   void yield(std::chrono::nanoseconds pause = std::chrono::microseconds{1});
   void on_turn();
-  void resume_work();
-  void step_in_background();
+  void step_after_commands();
+  void check_no_work_is_left(time_point start);
 
   environment_ptr environment_;
   event_reporter events_{*environment_, "replica"};
@@ -258,7 +267,8 @@ private:
   client_outbox outbox_{clock(), clients_, events_};
 
   // A part refers only to parts that precede it.
-  std::unique_ptr<execution> execution_ = std::make_unique<execution>(options_.fresh_state());
+  runner runner_;
+  std::unique_ptr<execution> execution_ = std::make_unique<execution>(options_.fresh_state(), runner_);
   comparison_schedule comparison_schedule_{options_.compare_interval, clock().now()};
   comparison_service comparison_;
   request_table requests_{*execution_, options_.waiting_limit_bytes};
@@ -273,19 +283,19 @@ private:
                        [this] { return environment_->random(); },
                        events_};
   read_rounds read_rounds_{execution_->members(), options_.waiting_limit_bytes};
-  read_service reads_{*environment_, read_rounds_, *execution_, comparison_.digests(), outbox_};
+  read_service reads_{*environment_, read_rounds_, *execution_, runner_, comparison_.digests(), outbox_};
   catch_up catch_up_{execution_->members(), options_.window, options_.node, events_};
   replica_snapshots snapshots_;
   failure_service failures_;
   subscribers subscribers_;
   progress_reports progress_{*environment_, execution_->state(), options_.window, options_.file_options};
 
+  lasting_facts lasting_;
   performed_history history_;
   latency_histogram perform_times_;
   replica_condition condition_{options_.times.max_lag()};
   time_point wakes_at_{};                 // when the next wake_atom arrives
-  bool has_yielded_ = false;              // a turn_atom will arrive
-  slot_number backlog_end_ = 0;           // of the decisions that have waited for the latest long query
+  bool has_postponed_work_ = false;       // of the state machine, perhaps
   std::optional<slot_number> learned_at_; // slot_out when learned values arrived that wait for a turn
 };
 

@@ -18,14 +18,14 @@ void replica_condition::end_round(slot_number front, const facts& now) {
   remember(fronts_, front);
   remember(received_, now.received_below);
   task_time_ = is_in_one_task ? task_time_ + timing::probe_interval : milliseconds{0};
-  blocked_time_ = now.is_blocked ? blocked_time_ + timing::probe_interval : milliseconds{0};
+  blocked_time_ = now.is_in_blocking_call ? blocked_time_ + timing::probe_interval : milliseconds{0};
   auto is_slow_query = now.is_in_query && task_time_ >= slow_query_time;
   since_slow_query_ = is_slow_query ? milliseconds{0} : since_slow_query_ + timing::probe_interval;
   // A queue of long commands delays the next proposal too, so each new decision would hide the backlog for `max_lag_`.
   // A blocking call does not count, because a loaded database is nearly always in one.
-  stays_busy_ = now.task && !now.is_blocked && busy_time(now.slot_out);
+  stays_busy_ = now.task && !now.is_in_blocking_call && busy_time(now.slot_out);
   // If clients left during one slow query, they would carry it to the next replica.
-  auto is_excused = is_in_one_task || now.is_in_query || now.has_backlog || now.waits_for_snapshot;
+  auto is_excused = is_in_one_task || now.is_in_query || now.has_backlog || now.is_suspended;
   auto falls_behind = observed_lag(now.slot_out) >= max_lag_ && !is_excused;
   mark_rare<"replica: falls behind">(falls_behind && !was_behind_);
   was_behind_ = now.needs_snapshot || falls_behind || is_still_behind(now);

@@ -29,13 +29,13 @@ public:
   /// The replica at one moment.
   struct facts {
     slot_number slot_out = 1;
-    slot_number received_below = 0;  ///< the end of the decisions that wait for commands or queries; 0 if none waits
-    std::optional<uint64_t> task{};  ///< identifies the command or query that is paused
-    bool waits_for_snapshot = false; ///< a snapshot or a commit of this replica delays its commands
-    bool is_in_query = false;        ///< the paused task answers queries
-    bool has_backlog = false;        ///< it performs the decisions that have waited for a long query
+    slot_number received_below = 0; ///< the end of the decisions that wait for commands or queries; 0 if none waits
+    std::optional<uint64_t> task{}; ///< identifies the command or query that is paused
+    bool is_suspended = false;      ///< see `wait_rule::suspends_commands`
+    bool is_in_query = false;       ///< the paused task answers queries
+    bool has_backlog = false;       ///< it performs the decisions that have waited for a long query
     bool is_working = false;
-    bool is_blocked = false; ///< within a blocking call
+    bool is_in_blocking_call = false;
     bool needs_snapshot = false;
     bool is_loading = false;
     bool is_quarantined = false;

@@ -18,7 +18,6 @@ bool is_peer_on(node_id node, const peers<Handle>& connected, const caf::strong_
 
 // -- clients ------------------------------------------------------------------
 
-/// Empties the outbox. If reads have used up their turn, the remaining answers follow in the next one.
 void replica::send_replies() {
   outbox_.drain([this](client_outbox::entry&& entry) {
     if (entry.needs_monitor)
@@ -33,8 +32,6 @@ void replica::send_replies() {
     };
     std::visit(send_content, entry.content);
   });
-  if (!execution_->can_read() && !execution_->is_in_batch() && execution_->has_state())
-    yield();
 }
 
 void replica::on_client_down(const caf::actor_addr& client) {
@@ -44,10 +41,8 @@ void replica::on_client_down(const caf::actor_addr& client) {
 
 // Alive: a gateway uses its session. The gateway's replica passes the message on to all other replicas.
 void replica::on_alive(const message<schema::Alive>& alive) {
-  if (alive->getEvicted() != 0 && proposes()) {
+  if (alive->getEvicted() != 0 && proposes())
     request_service_.evict(alive->getEvicted(), clock().now());
-    propose();
-  }
   if (replicas_.has(current_sender()) || leaders_.has(current_sender()))
     return request_service_.on_alive(*alive, nullptr);
   for (auto& to : replicas_)
@@ -57,7 +52,6 @@ void replica::on_alive(const message<schema::Alive>& alive) {
   request_service_.on_alive(*alive, current_sender());
   for (auto stream : alive->getClosedStreams())
     reads_.parallel().close(current_sender(), stream, clock().now());
-  send_replies();
 }
 
 // Health: the local node has completed a round of probes. The silence of sessions is measured in these rounds.
@@ -77,7 +71,6 @@ void replica::on_health(const message<schema::Health>& health) {
   failures_.on_round(health->getRound().getFront());
   update_condition(health->getRound().getFront(), now);
   request_service_.close_silent_sessions(health->getRound(), proposes(), now);
-  propose();
 }
 
 // Query: a read, which takes no slot (section 4.5).
@@ -85,19 +78,16 @@ void replica::on_query(const message<schema::Query>& query) {
   auto client = current_sender();
   if (!client)
     return events_.ignored("Query", "it has no sender", {{"number", query->getNumber()}});
-  if (!reads_.on_query(query, client))
-    return send_replies();
-  serve_reads();
+  reads_.on_query(query, client);
 }
 
 void replica::on_awaiting(const message<schema::Awaiting>& awaiting) {
   auto client = current_sender();
   if (!client)
     return events_.ignored("Awaiting", "it has no sender");
-  auto is_working = waits_for_turn() || snapshots_.hold().is_active() || is_blocked()
-                    || transfer_watch::is_large(transit_bytes(awaiting->getBytes(), clock().now()));
-  reads_.on_awaiting(*awaiting, client, is_working && !redirects_clients(clock().now()), condition_.is_machine_stalled());
-  send_replies();
+  auto now = clock().now();
+  auto is_working = waits(now).reply_busy() || transfer_watch::is_large(transit_bytes(awaiting->getBytes(), now));
+  reads_.on_awaiting(*awaiting, client, is_working && !redirects_clients(now), condition_.is_machine_stalled());
 }
 
 /// Returns the size of the values for which commands may wait here. Returns 0 if waiting is useless.
@@ -119,12 +109,7 @@ void replica::on_probe(const message<schema::Probe>& probe) {
   operation_writer no_keys;
   no_keys.versions({});
   no_keys.write(query->initOperations());
-  on_query(query.finish());
-}
-
-void replica::on_highest(const message<schema::Highest>& highest) {
-  reads_.on_highest(highest, clock().now());
-  serve_reads();
+  reads_.on_query(query.finish(), current_sender());
 }
 
 void replica::on_leased(const message<schema::Leased>& lease) {
@@ -135,20 +120,19 @@ void replica::on_leased(const message<schema::Leased>& lease) {
 
 /// Starts or retries a read round if one is due, and answers the queries that are ready.
 void replica::serve_reads() {
-  if (!execution_->has_state())
-    return; // The queries wait, or their clients use another replica.
+  if (read_rounds_.is_idle() || !execution_->has_state())
+    return; // Without a state, the queries wait, or their clients use another replica.
   auto now = clock().now();
-  auto start_round = [this, now] {
+  do {
     auto [ask_highest, nodes] = reads_.next_round(connected_acceptors_, now);
     for (auto node : nodes)
       if (auto* to = acceptors_.find(node))
         send(to->handle, ask_highest);
-  };
-  start_round();
-  if (read_rounds_.has_ready(slot_out())) // Full disks stop log time, and must not stop reads too.
-    reads_.answer_ready(leader_.refuses_writes(now) ? execution_->state().log_time : log_clock_.read_lower_bound(now), now);
+    if (read_rounds_.has_ready(slot_out())) // Full disks stop log time, and must not stop reads too.
+      reads_.answer_ready(leader_.refuses_writes(now) ? execution_->state().log_time : log_clock_.read_lower_bound(now), now);
+  } while (read_rounds_.must_ask(now)); // After a reconfiguration, queries need another round.
+  reads_.answer_held();
   send_replies();
-  start_round(); // After a reconfiguration, queries may need another round.
   for (auto next : {read_rounds_.next_round_time(), read_rounds_.retry_time()})
     if (next)
       wake_at(*next);
@@ -236,11 +220,19 @@ void replica::perform_learned(std::vector<message<schema::Pvalue>> chosen, slot_
     snapshots_.fetch();
   if (snapshots_.receiver().in_progress())
     return; // Values would compete with the snapshot for the link.
-  if (has_values && waits_for_turn())
+  if (has_values && waits(clock().now()).defer_learning())
     learned_at_ = learned_at_.value_or(before);
   if (!learned_at_)
     ask(slot_out() > before ? catch_up_.on_progress(slot_out(), gap().target, connected_acceptors_, clock().now())
                             : catch_up_.on_no_progress(slot_out(), gap().target, connected_acceptors_));
+}
+
+/// Otherwise each yield would stop the learning until a retry is due.
+void replica::resume_learning() {
+  if (!learned_at_ || waits(clock().now()).defer_learning())
+    return;
+  mark_rare<"replica: resumes learning after a turn">();
+  perform_learned(catch_up_.next_chosen(slot_out()), *std::exchange(learned_at_, std::nullopt));
 }
 
 /// Passes a learned pvalue to the local acceptor, so that a restore from this node alone has all that the node has served.
@@ -262,8 +254,6 @@ void replica::on_not_kept(slot_number slot) {
 
 replica_snapshots::callbacks replica::snapshot_callbacks() {
   return {.gap = [this] { return gap(); },
-          .yield = [this] { yield(); },
-          .step_in_background = [this] { step_in_background(); },
           .on_unloaded = [this] { on_unloaded(); },
           .on_load_step = [this] { on_load_step(); },
           .on_loaded = [this](time_point now) { on_loaded(now); }};
@@ -281,6 +271,7 @@ void replica::on_load_step() {
 
 /// Continues with the loaded state, as if its slots had been performed here.
 void replica::on_loaded(time_point now) {
+  lasting_.follow(execution_->state());
   progress_.on_loaded();
   decisions_.skip_to(slot_out());
   proposer_.jump_to(slot_out());
@@ -290,11 +281,7 @@ void replica::on_loaded(time_point now) {
   announce_configuration();
   report_performed();
   request_service_.requeue(next_cids_known());
-  send_requests();
-  perform_decided();
-  serve_reads();
-  serve_subscribers();
-  schedule_expiry();
+  perform_decided(); // The stored decisions need not be learned.
   snapshots_.report_durable();
   ask(catch_up_.on_loaded(slot_out(), gap().target, connected_acceptors_, now));
 }
@@ -309,11 +296,11 @@ void replica::on_state_digest(const message<schema::StateDigest>& report) {
 
 failure_service::other_parts replica::parts_for_failures() {
   return {.performed = *execution_,
+          .running = runner_,
           .replicas = replicas_,
           .is_quarantined = [this] { return comparison_.is_quarantined(); },
           .restart_slot = [this] { return snapshots_.taker().restart_slot(); },
-          .want_snapshot = [this] { snapshots_.want_durable(slot_out()); },
-          .resume = [this] { yield(); }};
+          .want_snapshot = [this] { snapshots_.want_durable(slot_out()); }};
 }
 
 void replica::on_operation_report(const message<schema::OperationReport>& report) {
@@ -326,19 +313,21 @@ void replica::on_operation_report(const message<schema::OperationReport>& report
 // -- the condition ------------------------------------------------------------
 
 replica_condition::facts replica::condition_facts(time_point now) const {
-  auto& tasks = execution_->tasks();
-  auto is_saving = snapshots_.files().delays_writes() || tasks.paused() == execution::task::background;
-  auto is_in_task = execution_->is_paused() && !is_saving;
-  auto is_performing = decisions_.has(slot_out()) && !is_saving && execution_->has_state() && !failures_.is_waiting();
+  auto& tasks = runner_.tasks();
+  auto reasons = waits(now);
+  auto is_suspended = snapshots_.files().delays_writes() || reasons.suspend_commands();
+  auto is_in_task = runner_.is_paused() && !is_suspended;
+  auto is_idle = reasons.are_idle();
+  auto has_backlog = !is_idle && runner_.present_turn().is_backlog(slot_out());
   return {.slot_out = slot_out(),
-          .received_below = is_performing ? decisions_.all().rbegin()->first + 1 : 0,
+          .received_below = is_idle || is_suspended ? 0 : decisions_.end(),
           .task = is_in_task ? std::optional{execution_->commands_performed() + tasks.started()} : std::nullopt,
-          .waits_for_snapshot = is_saving,
-          .is_in_query = tasks.paused() == execution::task::query,
-          .has_backlog = has_backlog(),
-          .is_working = is_saving || is_in_task || has_backlog() || (execution_->is_timed() && execution_->is_in_batch())
+          .is_suspended = is_suspended,
+          .is_in_query = tasks.paused() == runner::task::query,
+          .has_backlog = has_backlog,
+          .is_working = is_suspended || is_in_task || has_backlog || (runner_.is_timed() && execution_->is_in_batch())
                         || transfers_.is_in_grace_period(now),
-          .is_blocked = tasks.is_blocked(),
+          .is_in_blocking_call = tasks.is_in_blocking_call(),
           .needs_snapshot =
             execution_->has_state() ? snapshots_.receiver().wanted() && gap().missing() > 0 : !snapshots_.loader().is_loading(),
           .is_loading = snapshots_.loader().awaits_state(),
@@ -367,24 +356,24 @@ void replica::update_condition(slot_number front, time_point now) {
 }
 
 std::string replica::stall_text() const {
-  auto task = execution_->tasks().paused();
+  auto task = runner_.tasks().paused();
   return fmt::format("has not returned from {} for more than {} s",
-                     task == execution::task::batch   ? "a command"
-                     : task == execution::task::query ? "a query"
-                                                      : "a commit, a snapshot or its description",
+                     task == runner::task::batch   ? "a command"
+                     : task == runner::task::query ? "a query"
+                                                   : "a commit, a snapshot or its description",
                      replica_condition::max_blocked_time.count());
 }
 
 /// Returns the end of a sentence about a long task, or an empty text unless that task is a command.
 std::string replica::endless_command_advice() const {
-  if (!condition_.may_be_endless() || execution_->tasks().paused() != execution::task::batch)
+  if (!condition_.may_be_endless() || runner_.tasks().paused() != runner::task::batch)
     return "";
-  return "; " + execution_->tracker().advice_while_running();
+  return "; " + runner_.tracker().advice_while_running();
 }
 
 std::string replica::busy_text() const {
-  auto activity = execution_->tasks().activity();
-  if (auto running = execution_->tracker().running(); activity.empty() && running && *running->command)
+  auto activity = runner_.tasks().activity();
+  if (auto running = runner_.tracker().running(); activity.empty() && running && *running->command)
     activity = fmt::format("the command '{}'", running->command);
   auto time = condition_.busy_time(slot_out()).value_or(timing::milliseconds{0});
   return fmt::format("long commands have made all others wait for {} s{}", time / std::chrono::seconds{1},
@@ -409,7 +398,6 @@ void replica::on_peer(const peer& change) {
     snapshots_.repeat_durable();
     ask(catch_up_.on_acceptor(change.node, slot_out(), connected_acceptors_));
     read_rounds_.on_acceptor();
-    serve_reads();
   } else if (auto other = change.as<replica_actor>(); other && other->node != options_.node) {
     if (change.handle && !change.newest.is_set())
       stamps_.on_local_peer(change.node);
@@ -420,14 +408,12 @@ void replica::on_peer(const peer& change) {
     failures_.on_peer(change);
     snapshots_.report_digest();
     auto* to = follow_proposer() ? nullptr : leader_.proposer(replicas_);
-    if (to && to->node == change.node) { // Requests on the old connection may be lost.
+    if (to && to->node == change.node) // Requests on the old connection may be lost.
       request_service_.requeue(next_cids_known());
-      send_requests();
-    }
   }
 }
 
-// Received: the sender acknowledges bytes. Send the messages that flow control has delayed.
+// Received: the sender acknowledges bytes, so flow control allows further messages.
 void replica::on_received(const message<schema::Received>& received) {
   auto& from = current_sender();
   if (!from)
@@ -445,14 +431,9 @@ void replica::on_received(const message<schema::Received>& received) {
   } else if (replicas_.has(from)) {
     if (events_.enabled() && !replicas_.awaits(node, ack_offset))
       report_stale();
-    if (replicas_.received(node, ack_offset))
-      send_requests();
-  } else {
-    if (!clients_.received(from, ack_offset, clock().now()))
-      report_stale();
-    perform_decided();
-    reads_.answer_held(from);
-    send_replies();
+    replicas_.received(node, ack_offset);
+  } else if (!clients_.received(from, ack_offset, clock().now())) {
+    report_stale();
   }
 }
 
@@ -521,23 +502,29 @@ void replica::use_readers(unsigned threads) {
   auto on_damage = [this](const std::string& text) { return snapshots_.record_damage(text), true; };
   for (unsigned i = 0; i < threads; ++i)
     parallel.add_thread(std::bind_front(&replica::make_worker, this), on_damage);
-  parallel.on_finished = [this] {
-    send_replies();
-    yield();
-  };
+  parallel.on_finished = [this] { yield(); };
   execution_->on_abandon = [&parallel] { parallel.abandon(); };
   snapshots_.commit_for(parallel);
 }
 
 void replica::use_worker() {
   auto on_entered = [this] {
-    execution_->on_worker_entered();
+    runner_.on_worker_entered();
     if (condition_.is_machine_stalled())
       environment_->log().info("replica: the state machine has returned; this node serves clients again");
     condition_.on_call_returned();
-    yield();
   };
-  execution_->use_worker(make_worker(on_entered), [this](auto& text) { snapshots_.record_damage(text); });
+  // A bug of the database could report damage for one write on all replicas. They would then all discard their databases. A lone
+  // replica has no second opinion.
+  auto on_damage = [this](const std::string& text) {
+    auto& tracker = runner_.tracker();
+    auto is_certain =
+      !tracker.running() || !tracker.may_fail() || execution_->members().for_slot(slot_out()).replicas().size() == 1;
+    if (is_certain)
+      snapshots_.record_damage(text);
+    return is_certain;
+  };
+  runner_.use_worker(make_worker(on_entered), on_damage);
   if (auto threads = execution_->state().machine.traits().reader_threads; threads > 0 && snapshots_.background().has_storage())
     use_readers(threads);
   if (snapshots_.background().has_storage()) // Reads need no leader, so cluster time may be unknown.
@@ -547,18 +534,11 @@ void replica::use_worker() {
     };
 }
 
-/// With one turn for batches between two long queries, the replica would fall behind. Its clients would then carry their queries
-/// to the other replicas.
 void replica::begin_turn() {
-  execution_->begin_turn();
-  if (has_backlog() && !snapshots_.delays_batches() && !clients_.should_pause(clock().now()))
-    execution_->end_turn_of_reads();
+  runner_.begin_turn(waits(clock().now()).free_reads() ? std::nullopt : std::optional{slot_out()});
 }
 
-bool replica::has_backlog() const {
-  return slot_out() < backlog_end_ && decisions_.has(slot_out()) && execution_->has_state() && !failures_.is_waiting();
-}
-
+/// Retries, timeouts and periodic reports.
 void replica::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
   auto now = clock().now();
@@ -566,23 +546,15 @@ void replica::on_tick() {
   warning_log_.flush(now);
   snapshots_.on_tick();
   send_acks(*this, acks_, options_.node);
-  if (!has_yielded_)
+  if (!runner_.present_turn().has_yielded())
     begin_turn(); // Light work never needs to yield.
   failures_.on_tick();
-  perform_decided();
   if (execution_->is_in_batch())
-    failures_.update_limits(execution_->undone() ? snapshots_.files().is_exporting()
-                                                 : execution_->is_paused() && snapshots_.delays_batches());
+    failures_.update_limits(execution_->undone() ? snapshots_.files().is_exporting() : waits(now).suspend_commands());
   catch_up_.skip_with_snapshot(failures_.needs_snapshot() ? slot_out() : 0);
-  serve_reads();
-  reads_.answer_all_held();
-  send_replies();
-  serve_subscribers();
   send_reminders(now);
   if (proposes())
     send_proposals(proposer_.unsent());
-  send_requests();
-  schedule_expiry();
   requests_.forget_unknown();
   for (auto& idle : outbox_.forget_idle())
     demonitor(idle->address());
@@ -590,20 +562,13 @@ void replica::on_tick() {
   report_performed(); // The leader needs the new slot_out before it can decide the next range again.
   continue_catching_up(now);
   snapshots_.cover_hole();
-  snapshots_.take();
   snapshots_.fetch();
   snapshots_.report_durable();
   snapshots_.report_digest();
   leader_.report_full_disks(now);
 }
 
-void replica::on_wake() {
-  propose();
-  serve_reads();
-  schedule_expiry();
-}
-
-/// Schedules a check of proposals, reads and deadlines. Ignores a time in the past.
+/// Schedules a call of `advance`. Ignores a time in the past.
 void replica::wake_at(time_point when) {
   auto now = clock().now();
   if (when <= now || (wakes_at_ > now && wakes_at_ <= when))
@@ -612,8 +577,8 @@ void replica::wake_at(time_point when) {
   delayed_send(this, when - now, wake_atom_v);
 }
 
-/// Wakes the replica at the state machine's next deadline, so that it can advance log time with an empty batch. `on_tick` handles
-/// deadlines in the past and those after the next tick.
+/// Wakes the replica at the state machine's next deadline, so that it can advance log time with an empty batch. `propose` handles
+/// deadlines in the past, and the next tick those after it.
 void replica::schedule_expiry() {
   auto deadline = execution_->state().machine.next_deadline();
   if (!deadline || !proposes())
@@ -627,50 +592,61 @@ void replica::schedule_expiry() {
 /// Continues after the other actors and the sockets have had their turn. A plain message could be handled before those.
 /// Only this one timer ends the pause. If other timers did, each would add a chain of turns, and starve the node's other actors.
 void replica::yield(std::chrono::nanoseconds pause) {
-  if (has_yielded_ || execution_->tasks().is_blocked()) // The worker reports when its call has returned.
-    return;
-  has_yielded_ = true;
-  delayed_send(this, pause, turn_atom_v);
+  if (runner_.yield())
+    delayed_send(this, pause, turn_atom_v);
 }
 
 void replica::on_turn() {
-  has_yielded_ = false;
-  resume_work();
-  on_wake();
-}
-
-/// After a very long command, the other actors first get a sixteenth of its counted work. Each message of their exchanges
-/// would otherwise wait for a further long command, and the node would conclude that no majority answers.
-void replica::resume_work() {
-  auto long_work = (execution_->is_timed() ? 1 : 8) * machine_work::work_per_turn; // Counted work is only an estimate.
-  constexpr uint64_t max_work = 1'000'000'000;                                     // A user's state machine may count too much.
-  if (auto work = execution_->take_excess_work(); work >= long_work) {
-    mark_rare<"replica: pauses after a long command">();
-    return yield(std::chrono::nanoseconds{std::min(work, max_work) / 16});
-  }
+  if (auto pause = runner_.on_timer())
+    return yield(*pause);
   begin_turn();
-  execution_->resume_query_or_background_task();
-  if (execution_->take_long_query() && !decisions_.all().empty())
-    backlog_end_ = decisions_.all().rbegin()->first + 1;
-  snapshots_.resume_install();
+  runner_.resume_query_or_background_task(decisions_.end());
+  // Slow batches and their commits may alternate. The end of a commit is then the only moment between two tasks.
   serve_reads();
-  reads_.answer_all_held();
   send_replies();
-  serve_subscribers();
-  snapshots_.take();
-  perform_decided();
-  if (learned_at_ && !waits_for_turn()) { // Otherwise each yield would stop the learning until a retry is due.
-    mark_rare<"replica: resumes learning after a turn">();
-    perform_learned(catch_up_.next_chosen(slot_out()), *std::exchange(learned_at_, std::nullopt));
-  }
-  step_in_background();
+  continue_snapshots();
 }
 
-void replica::step_in_background() {
-  auto is_in_use = snapshots_.files().delays_writes() ? !execution_->state().machine.traits().snapshots_may_delay_writes
-                                                      : execution_->is_paused();
-  if (!has_yielded_ && !is_in_use && execution_->background_step())
+/// Lets the state machine do postponed work after commands, as `machine_work::background_step` states.
+void replica::step_after_commands() {
+  if (!has_postponed_work_ || runner_.present_turn().has_yielded() || runner_.is_paused() || snapshots_.files().delays_writes())
+    return;
+  has_postponed_work_ = execution_->background_step();
+  if (has_postponed_work_)
     yield();
+}
+
+/// While writes wait for a snapshot, the state machine has time to serialize it.
+void replica::continue_snapshots() {
+  auto has_released_writes = snapshots_.take();
+  auto may_step = snapshots_.files().delays_writes() && execution_->state().machine.traits().snapshots_may_delay_writes;
+  if (has_released_writes || (may_step && !runner_.present_turn().has_yielded() && execution_->background_step()))
+    yield();
+}
+
+/// For the simulator: finds work that only a later message would resume. `start` is the time before the first attempt.
+void replica::check_no_work_is_left(time_point start) {
+  if (runner_.present_turn().has_yielded() || clock().now() != start)
+    return; // The next turn continues, or further work may have become due.
+  auto figures = [this] {
+    return std::to_array<std::pair<const char*, uint64_t>>({{"slot_out", slot_out()},
+                                                            {"slot_in", proposer_.slot_in()},
+                                                            {"the queued requests", requests_.queued()},
+                                                            {"the tasks", runner_.tasks().started()},
+                                                            {"the read round", read_rounds_.round()},
+                                                            {"the waiting reads", read_rounds_.bytes()},
+                                                            {"the subscribers", subscribers_.size()},
+                                                            {"the jobs for snapshots", snapshots_.submitted_jobs()},
+                                                            {"the jobs for failures", failures_.is_writing()},
+                                                            {"the learning", learned_at_.has_value()},
+                                                            {"the next turn", runner_.present_turn().has_yielded()},
+                                                            {"the timer", wakes_at_.time_since_epoch().count()}});
+  };
+  auto before = figures();
+  do_possible_work();
+  for (size_t i = 0; auto [name, value] : figures())
+    check_invariant(value == before[i++].second, "no work is left", "a second attempt has changed {} at slot_out {}", name,
+                    slot_out());
 }
 
 } // namespace synod

@@ -13,7 +13,7 @@ replica_snapshots::replica_snapshots(replica_actor::base& actor, environment& ho
     database_{host.files(), settings.files.directory, settings.files.origin},
     files_{host.files(), settings.files, stored, host.random()},
     sender_{host.files(), settings.node, settings.chunk_bytes},
-    background_{parts.performed, database_, settings.files.after_bytes},
+    background_{parts.performed, parts.running, database_, settings.files.after_bytes},
     taker_{host, files_, background_, parts.performed, parts.comparison.digests(), settings.node, settings.files.origin},
     receiver_{host.files(), {settings.files.directory, settings.files.origin, settings.bytes_per_second, settings.chunk_bytes}},
     catch_up_{host, files_, parts.performed, parts.comparison.digests(), receiver_},
@@ -45,6 +45,7 @@ void replica_snapshots::on_tick() {
 
 /// `then` is called when the work is done or has failed.
 void replica_snapshots::submit(disk_work work, std::function<void(const caf::error&)> then) {
+  ++submitted_jobs_;
   host_.files().submit(work.lane, std::move(work.run), {caf::actor_cast<caf::actor>(&actor_), std::move(then)});
 }
 
@@ -71,7 +72,7 @@ bool replica_snapshots::update_hold(bool has_proposals, time_point now) {
 
 bool replica_snapshots::delays_batches() const {
   return files_.delays_writes()
-         && (parts_.performed.is_paused() || !parts_.performed.state().machine.traits().snapshots_may_delay_writes);
+         && (parts_.running.is_paused() || !parts_.performed.state().machine.traits().snapshots_may_delay_writes);
 }
 
 void replica_snapshots::cover_hole() {
@@ -79,8 +80,10 @@ void replica_snapshots::cover_hole() {
     want_durable(std::exchange(last_hole_, 0) + 1);
 }
 
-void replica_snapshots::take() {
+bool replica_snapshots::take() {
   auto start = clock().now();
+  if (files_.is_idle(slot_out(), start) && hold_.is_idle() && !parts_.running.tasks().has_worker())
+    return false;
   auto was_holding = hold_.is_active(), was_waiting = delays_batches();
   // The snapshot of a comparison must start at its slot.
   auto awaits_proposals = parts_.proposals.in_flight() > 0 && (files_.taking() || parts_.comparisons_due.marked() != slot_out());
@@ -88,10 +91,7 @@ void replica_snapshots::take() {
   if (auto work = taker_.next_write(!hold_.is_draining(), start))
     submit(std::move(*work), [this](auto& failure) { on_snapshot_written(failure); });
   taker_.note_stall(clock().now() - start);
-  if (!update_hold(awaits_proposals, start) && (was_holding || (was_waiting && !delays_batches())))
-    owner_.yield(); // The next turn proposes and performs the writes.
-  else if (files_.delays_writes())
-    owner_.step_in_background();
+  return !update_hold(awaits_proposals, start) && (was_holding || (was_waiting && !delays_batches()));
 }
 
 void replica_snapshots::on_snapshot_written(const caf::error& failure) {
@@ -102,7 +102,6 @@ void replica_snapshots::on_snapshot_written(const caf::error& failure) {
     report_digest();
   }
   report_durable();
-  take();
 }
 
 void replica_snapshots::report_durable() {
@@ -148,8 +147,8 @@ message<schema::SnapshotChunk> replica_snapshots::answer_to(const message<schema
     files_.want_only(request->getAbove() + 1); // A later slot is out of reach for now, and its request will be repeated.
     take();
   }
-  if (needs_new && parts_.performed.overdue() && is_replica_of_slot(from))
-    parts_.performed.stop_overdue(); // The write occupies the worker, and cannot fail without that replica.
+  if (needs_new && parts_.running.overdue() && is_replica_of_slot(from))
+    parts_.running.stop_overdue(); // The write occupies the worker, and cannot fail without that replica.
   if (needs_new && background_.has_storage()
       && !files_.waits_to_retry(now)) // After a refusal, the next replica would export too.
     return sender_.preparing_reply(files_.bytes_in_progress());
@@ -229,12 +228,12 @@ void replica_snapshots::resume_install() {
 
 /// Replaces the state by the fetched snapshot, unless that has become useless.
 void replica_snapshots::install_snapshot() {
-  auto& tasks = parts_.performed.tasks();
+  auto& tasks = parts_.running.tasks();
   if (tasks.has_worker()) { // Only the worker may end a snapshot of the old state.
     files_.give_up(clock().now());
     background_.run(clock().now());
   }
-  is_install_due_ = tasks.has_worker() ? parts_.performed.is_paused() : tasks.paused() == execution::task::query;
+  is_install_due_ = tasks.has_worker() ? parts_.running.is_paused() : tasks.paused() == runner::task::query;
   if (is_install_due_)
     return; // `resume_install` tries again.
   auto fetched = catch_up_.take_if_useful();

@@ -40,6 +40,7 @@ public:
   /// The parts of the replica that this class uses. They must outlive it.
   struct other_parts {
     execution& performed;
+    runner& running;
     comparison_service& comparison;
     comparison_schedule& comparisons_due;
     catch_up& catching_up;
@@ -52,11 +53,9 @@ public:
   };
 
   struct callbacks {
-    std::function<slot_gap()> gap;            ///< returns the slots that the replica lacks
-    std::function<void()> yield;              ///< writes may continue in the replica's next turn
-    std::function<void()> step_in_background; ///< writes wait, so the state machine has time for other work
-    std::function<void()> on_unloaded;        ///< the replica has no state until `on_loaded`
-    std::function<void()> on_load_step;       ///< loading has advanced or failed
+    std::function<slot_gap()> gap;      ///< returns the slots that the replica lacks
+    std::function<void()> on_unloaded;  ///< the replica has no state until `on_loaded`
+    std::function<void()> on_load_step; ///< loading has advanced or failed
     std::function<void(time_point now)> on_loaded;
   };
 
@@ -76,14 +75,15 @@ public:
   const background_tasks& background() const { return background_; }
   const snapshot_receiver& receiver() const { return receiver_; }
   const snapshot_catch_up& catching_up() const { return catch_up_; }
+  uint64_t submitted_jobs() const { return submitted_jobs_; }
   const state_loader& loader() const { return loader_; }
   /// Returns whether the next batch must wait for a snapshot.
   bool delays_batches() const;
 
   // -- taking
 
-  /// Starts a snapshot if one is due, and submits the next disk job.
-  void take();
+  /// Starts a snapshot if one is due, and submits the next disk job. Returns whether writes have just stopped to wait.
+  bool take();
   /// Sends Durable to the acceptors and the node, if a report is due.
   void report_durable();
   /// Sends Durable, also if nothing has changed.
@@ -161,8 +161,9 @@ private:
   state_loader loader_;
   std::vector<std::string> start_problems_;           // of the snapshot files, until `start`
   caf::typed_response_promise<caf::ok_atom> started_; // the node waits for the first load
-  slot_number last_hole_ = 0;                         // 0 once a snapshot is requested
-  bool is_install_due_ = false;                       // a fetched snapshot waits for a paused task
+  uint64_t submitted_jobs_ = 0;
+  slot_number last_hole_ = 0;   // 0 once a snapshot is requested
+  bool is_install_due_ = false; // a fetched snapshot waits for a paused task
 };
 
 } // namespace synod

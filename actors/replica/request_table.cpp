@@ -75,7 +75,7 @@ bool request_table::is_next(const series_key& key, const series& group, entry_it
     return before.stage != state::early && end_cid(*before.content) >= position->first;
   }
   return key.first != schema::Request::COMMANDS || !next_cids_known
-         || performed_.sessions().turn_of(key.second, position->first) != session_table::turn::too_early;
+         || performed_.sessions().order_of(key.second, position->first) != session_table::order::too_early;
 }
 
 void request_table::queue_from(const series_key& key, series& group, entry_iterator first, bool next_cids_known) {
@@ -196,16 +196,17 @@ std::vector<message<schema::Reminder>> request_table::take_reminders(bool propos
 }
 
 std::optional<std::string_view> request_table::needs_no_copy(schema::RequestName::Reader name, bool next_cids_known) const {
-  using turn = session_table::turn;
+  using order = session_table::order;
   auto& sessions = performed_.sessions();
   auto number = name.getNumber(), first = name.getFirstCid();
   auto is_open = name.getCount() == 0;
   auto group = all_.find(series_key_of(name));
   if (group != all_.end() && group->second.entries.contains(first))
     return "the request is in progress";
-  if (is_open ? sessions.opened_by(number).has_value() : sessions.turn_of(number, first + name.getCount() - 1) == turn::performed)
+  if (is_open ? sessions.opened_by(number).has_value()
+              : sessions.order_of(number, first + name.getCount() - 1) == order::performed)
     return "the request was already performed";
-  if (!is_open && next_cids_known && sessions.turn_of(number, first) == turn::too_early)
+  if (!is_open && next_cids_known && sessions.order_of(number, first) == order::too_early)
     return "an earlier request of its session is missing";
   if (queued_bytes_ + name.getBytes() > limit_bytes_ || (group == all_.end() && all_.size() >= max_series))
     return "too many requests are waiting";

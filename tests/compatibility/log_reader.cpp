@@ -41,12 +41,12 @@ const redis::machine& store_of(const replicated_state& state) {
 class log_performer : execution::replies {
 public:
   explicit log_performer(fixture_directory& from)
-    : results_{from.results}, replica_{state_before_restore(from.tools(), from.config)} {}
+    : results_{from.results}, replica_{state_before_restore(from.tools(), from.config), runner_} {}
 
   void perform(const message<schema::Pvalue>& decided) {
     decided_ = decided;
     do {
-      replica_.begin_turn();
+      runner_.begin_turn();
       replica_.perform(decided, *this);
     } while (replica_.is_in_batch());
     results_.push_back(fmt::format("slot {} => {}", decided->getSlot(), describe_state(own_state())));
@@ -92,6 +92,7 @@ private:
   }
 
   std::vector<std::string>& results_;
+  runner runner_;
   execution replica_;
   /// A snapshot registers with its state, and `finish` takes the state over.
   replicated_state& own_state() { return const_cast<replicated_state&>(replica_.state()); }

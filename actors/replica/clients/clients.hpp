@@ -52,10 +52,10 @@ public:
 
   /// Returns true if the replica should pause for a client that is over the limit but is acknowledging.
   bool should_pause(time_point now) const {
-    return std::any_of(all_.begin(), all_.end(), [&](auto& entry) {
-      return entry.second.unacknowledged() >= limit_bytes_ && now - entry.second.last_ack < ack_timeout
-             && now - entry.second.last_below_limit < max_pause;
-    });
+    return now < latest_pause_end_ && std::any_of(all_.begin(), all_.end(), [&](auto& entry) {
+             return entry.second.unacknowledged() >= limit_bytes_ && now - entry.second.last_ack < ack_timeout
+                    && now - entry.second.last_below_limit < max_pause;
+           });
   }
   static constexpr std::chrono::seconds max_pause{2};
 
@@ -77,7 +77,10 @@ public:
       known->second.last_ack = now;
     if (known->second.unacknowledged() < limit_bytes_)
       known->second.last_below_limit = now;
-    return {known->second.sent += bytes, fresh};
+    known->second.sent += bytes;
+    if (known->second.unacknowledged() >= limit_bytes_)
+      latest_pause_end_ = std::max(latest_pause_end_, known->second.last_below_limit + max_pause);
+    return {known->second.sent, fresh};
   }
 
   /// Records that the client has received everything up to `ack_offset`. Returns false for an old or impossible offset.
@@ -136,6 +139,7 @@ private:
   };
   uint64_t limit_bytes_;
   std::unordered_map<client, entry> all_;
+  time_point latest_pause_end_{}; // saves a search, because the replica asks after each message
 };
 
 } // namespace synod

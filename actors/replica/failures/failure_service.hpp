@@ -2,17 +2,18 @@
 #pragma once
 
 #include "synod/actors/replica/failures/failure_agreement.hpp"
-#include "synod/actors/replica/failures/frontier_files.hpp"
+#include "synod/actors/replica/failures/frontier_jobs.hpp"
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/flow/peers.hpp"
 
 namespace synod {
 
-/// Decides before each batch whether the replica may start it. Runs the disk jobs and sends the reports that `failure_agreement`
-/// needs, in the replica's name. The usual batch needs neither. Under rules 1, every batch may start.
+/// Decides before each batch whether the replica may start it. `failure_agreement` has the rules. This class sends their reports
+/// in the replica's name, once `frontier_jobs` has made them durable. The usual batch needs neither. Under rules 1, every batch
+/// may start.
 ///
-/// Bounds: two disk jobs, one waiting peer for each connected replica, and those of `failure_agreement`.
+/// Bounds: one waiting peer for each connected replica, and those of `failure_agreement`.
 class failure_service {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -20,11 +21,11 @@ public:
   /// The parts of the replica that this class uses. They must outlive it.
   struct other_parts {
     execution& performed;
+    runner& running;
     const peers<replica_actor>& replicas;
     std::function<bool()> is_quarantined;
     std::function<slot_number()> restart_slot; ///< returns slot_out of the latest snapshot or commit
     std::function<void()> want_snapshot;       ///< of the present state
-    std::function<void()> resume;              ///< `admit` may now return true
   };
 
   struct options {
@@ -64,6 +65,7 @@ public:
   /// Within a batch, the usual time for an agreement does not count.
   std::optional<failure_agreement::standstill> standstill() const;
   const synod::abstentions& abstentions() const { return agreement_.abstentions(); }
+  bool is_writing() const { return jobs_.is_writing(); }
   bool needs_snapshot() const { return is_waiting() && action_ == failure_agreement::action::fetch_snapshot; }
   void describe(status_entries& to, schema::ReplicaFacts::Builder facts) const;
 
@@ -77,41 +79,31 @@ private:
   void watch_overdue();
   void measure_disk();
   std::string name_of(const operation_id& id) const;
-  bool is_stored() const { return !is_writing_ && stored_revision_ == agreement_.abstentions().revision(); }
-  void submit(std::function<caf::error(const frontier_files&)> job, std::function<void()> then);
+  bool is_stored() const { return jobs_.has_stored(agreement_.abstentions()); }
   void send_report();
   void answer_waiting_peers();
   void broadcast(const message<schema::OperationReport>& report);
   void log_standstill();
-  std::string text_of(const failure_agreement::standstill& found) const;
   std::string text_of_following() const;
-  std::string text_of_missing_page() const;
-  std::string names_of(const node_set& nodes) const;
 
   replica_actor::base& actor_;
   environment& host_;
   event_reporter events_{host_, "replica"};
   other_parts parts_;
-  uint64_t reserve_bytes_;
-  std::optional<frontier_files> files_;
-  std::string why_no_page_;
+  frontier_jobs jobs_;
   std::shared_ptr<operation_tracker> tracker_;
   failure_agreement agreement_;
-  std::optional<slot_number> note_slot_;             // the stored note must be removed before this slot
   std::optional<frontier_note::interruption> retry_; // an earlier process has crashed in it
   retry_gate& gate_ = host_.retries();
-  retry_gate::turn turn_; // while that batch runs
-  uint64_t stored_revision_ = agreement_.abstentions().revision();
-  bool is_writing_ = false;
-  bool is_measuring_ = false;
+  retry_gate::turn retry_turn_;     // while that batch runs
   message<schema::Pvalue> waiting_; // the batch that `admit` has refused last, or null
   failure_agreement::action action_ = failure_agreement::action::wait;
   message<schema::OperationReport> reported_;    // for `waiting_`
   node_set understanding_;                       // the connected replicas whose release knows OperationReport
   std::map<node_id, slot_number> waiting_peers_; // each with the slot that it waits for
   std::optional<operation_id> overdue_;
-  time_point waiting_since_{}; // or since `overdue_` has been set
-  slot_number front_ = 0;
+  time_point waiting_since_{};      // or since `overdue_` has been set
+  slot_number peers_slot_out_ = 0;  // the highest `front` of any round
   slot_number unfinished_slot_ = 0; // within which the latest round has ended, or 0
   operation_tracker::batch_facts facts_;
   operation_id logged_; // the latest standstill in the log

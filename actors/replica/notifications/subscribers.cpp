@@ -55,7 +55,12 @@ message<schema::Notifications> subscribers::add(const caf::strong_actor_ptr& cli
 
 std::vector<std::pair<caf::strong_actor_ptr, message<schema::Notifications>>> subscribers::take_replies(const source& from) {
   std::vector<std::pair<caf::strong_actor_ptr, message<schema::Notifications>>> replies;
+  auto has_new_slots = std::exchange(checked_below_, from.slot_out) != from.slot_out;
+  if (!has_new_slots && (waiting_.empty() || from.now < waiting_.front().deadline)) // The oldest request is due first.
+    return replies;
   std::erase_if(waiting_, [&](const waiting_request& request) {
+    if (!has_new_slots && from.now < request.deadline)
+      return false;
     auto found = from.log.read(request.after, from.slot_out, request.continues);
     auto is_due = from.now >= request.deadline || !request.continues;
     if (has_news(found) || !request.continues || (is_due && from.has_leader))

@@ -48,6 +48,7 @@ private:
   };
 
   std::vector<waiting_request> waiting_;
+  uint64_t checked_below_ = 0; // slot_out at the latest `take_replies`
 };
 
 } // namespace synod

@@ -22,18 +22,18 @@ void go_back(machine_context& at, std::chrono::milliseconds waited, int64_t comm
 
 /// One operation of a query, with its result.
 struct parallel_queries::call final : machine_attempt {
-  call(const pending_read& read, const execution& state) : content{read.content}, index{read.first}, performed{state} {
+  call(const pending_read& read, const runner& owner) : content{read.content}, index{read.first}, running{owner} {
     operation_reader all{content->getOperations()};
     for (unsigned i = 0; i <= index; ++i)
       all.next(requested);
   }
 
-  std::chrono::steady_clock::time_point now() const override { return performed.now(); }
+  std::chrono::steady_clock::time_point now() const override { return running.now(); }
   bool decides_to_stop(limit) override { return is_unwanted; }
 
   message<schema::Query> content;
   unsigned index;
-  const execution& performed;
+  const runner& running;
   std::atomic<bool> is_unwanted = false;
   operation requested;
   builder<schema::Reply> result;
@@ -50,7 +50,7 @@ void parallel_queries::add_thread(const std::function<std::unique_ptr<worker>(st
                                   std::function<bool(const std::string&)> on_damage) {
   auto& added = threads_.emplace_back();
   auto on_entered = [this, &added] {
-    if (!added.tasks.is_blocked()) // The query was abandoned.
+    if (!added.tasks.is_in_blocking_call()) // The query was abandoned.
       return;
     added.tasks.on_entered();
     added.tasks.resume();
@@ -62,7 +62,7 @@ void parallel_queries::add_thread(const std::function<std::unique_ptr<worker>(st
 void parallel_queries::add(pending_read read, time_point now) {
   mark_rare<"replica: parks a slow query">();
   job added{read.from, *read.stream, now, parts_.performed.slot_out()};
-  added.opened = std::make_shared<call>(read, parts_.performed);
+  added.opened = std::make_shared<call>(read, parts_.running);
   if (reserved::includes(added.opened->requested.texts())) // Its position or its check of a token must fit the data.
     added.slot_out.reset();
   parts_.rounds.park(std::move(read));
@@ -70,7 +70,7 @@ void parallel_queries::add(pending_read read, time_point now) {
   auto earlier = find(added.from, added.stream);
   if (earlier == jobs_.end())
     jobs_.push_back(std::move(added));
-  else if (!earlier->runner)
+  else if (!earlier->used_thread)
     *earlier = std::move(added);
 }
 
@@ -84,8 +84,9 @@ parallel_queries::job_list::iterator parallel_queries::find(const client& from, 
 
 /// Returns `end()` if no job can start. Drops the jobs whose clients no longer wait.
 parallel_queries::job_list::iterator parallel_queries::next_to_open() {
-  jobs_.remove_if([this](auto& next) { return !next.runner && !parts_.rounds.parked(next.from, next.stream); });
-  return std::ranges::find_if(jobs_, [this](auto& next) { return !next.runner && parts_.outbox.can_answer_queries(next.from); });
+  jobs_.remove_if([this](auto& next) { return !next.used_thread && !parts_.rounds.parked(next.from, next.stream); });
+  return std::ranges::find_if(jobs_,
+                              [this](auto& next) { return !next.used_thread && parts_.outbox.can_answer_queries(next.from); });
 }
 
 /// Returns the read that waits for the job's result, or null.
@@ -97,7 +98,7 @@ pending_read* parallel_queries::awaiting(const job& running) const {
 
 void parallel_queries::stop_unwanted() {
   for (auto& one : jobs_)
-    if (one.runner && !awaiting(one))
+    if (one.used_thread && !awaiting(one))
       one.opened->is_unwanted = true;
 }
 
@@ -123,12 +124,12 @@ bool parallel_queries::is_due(bool must_be_alone) {
 
 void parallel_queries::open_next(const stored_commit& latest, time_point now) {
   auto& next = *next_to_open();
-  next.runner = &*std::ranges::find(threads_, false, &thread::is_in_use);
-  next.runner->is_in_use = true;
-  next.opened = std::make_shared<call>(*parts_.rounds.parked(next.from, next.stream), parts_.performed);
+  next.used_thread = &*std::ranges::find(threads_, false, &thread::is_in_use);
+  next.used_thread->is_in_use = true;
+  next.opened = std::make_shared<call>(*parts_.rounds.parked(next.from, next.stream), parts_.running);
   next.opened->is_unwanted = next.is_closed;
   auto waited = std::chrono::floor<std::chrono::milliseconds>(now - next.since);
-  parts_.performed.start_queries(
+  parts_.running.start_queries(
     [&performed = parts_.performed, own = next.opened, waited, end = latest.slot_out, time = latest.log_time] {
       auto open = [&](arguments command, reply into, const machine_context& at) {
         own->reader = performed.state().machine.traits().storage->open_reader(waited);
@@ -143,41 +144,41 @@ void parallel_queries::open_next(const stored_commit& latest, time_point now) {
 }
 
 void parallel_queries::launch_opened() {
-  auto next = std::ranges::find_if(jobs_, [](auto& one) { return one.runner && !one.is_launched; });
+  auto next = std::ranges::find_if(jobs_, [](auto& one) { return one.used_thread && !one.is_launched; });
   if (next == jobs_.end())
     return;
   next->is_launched = true;
-  auto& runner = *next->runner;
+  auto& used = *next->used_thread;
   if (next->opened->reader)
-    runner.tasks.start(machine_tasks::kind::query, [this, &runner, own = next->opened] { run(runner, *own); });
-  finish_if_done(runner);
+    used.tasks.start(machine_tasks::kind::query, [this, &used, own = next->opened] { run(used, *own); });
+  finish_if_done(used);
 }
 
 /// Runs as the task of a thread.
-void parallel_queries::run(thread& runner, call& opened) const {
+void parallel_queries::run(thread& used, call& opened) const {
   auto traits = opened.reader->traits();
   auto query = [&] {
     opened.reader->query(aligned_arguments{opened.command, traits.needs_aligned_arguments}, opened.into, opened.at);
   };
   auto taken = opened.into.taken();
   try {
-    runner.tasks.call(query, traits.storage);
+    used.tasks.call(query, traits.storage);
     opened.into.mark_error(error_kind::FAILED, opened.at.rules);
   } catch (...) {
-    parts_.performed.fail_query(opened.command, opened.into, taken);
+    parts_.performed.handle_query_exception(opened.command, opened.into, taken);
   }
-  runner.tasks.call([&] { opened.reader.reset(); }, nullptr);
+  used.tasks.call([&] { opened.reader.reset(); }, nullptr);
 }
 
-void parallel_queries::finish_if_done(thread& runner) {
-  if (runner.tasks.paused() != machine_tasks::kind::none)
+void parallel_queries::finish_if_done(thread& used) {
+  if (used.tasks.paused() != machine_tasks::kind::none)
     return;
-  auto done = std::ranges::find(jobs_, &runner, &job::runner);
+  auto done = std::ranges::find(jobs_, &used, &job::used_thread);
   auto is_wanted = !done->opened->is_unwanted || done->is_closed; // The gateway holds a read until it has a reply.
   if (auto* read = awaiting(*done); read && is_wanted && !parts_.comparison.is_quarantined())
     answer(*read, *done->opened);
   parts_.rounds.unpark(done->from, done->stream);
-  runner.is_in_use = false;
+  used.is_in_use = false;
   jobs_.erase(done);
   on_finished();
 }
@@ -196,10 +197,10 @@ void parallel_queries::answer(pending_read& read, call& done) {
 }
 
 void parallel_queries::abandon() {
-  for (auto& runner : threads_) {
-    mark_rare<"replica: abandons a parallel query">(runner.is_in_use);
-    runner.tasks.abandon();
-    runner.is_in_use = false;
+  for (auto& used : threads_) {
+    mark_rare<"replica: abandons a parallel query">(used.is_in_use);
+    used.tasks.abandon();
+    used.is_in_use = false;
   }
   for (auto& dropped : std::exchange(jobs_, {}))
     parts_.rounds.unpark(dropped.from, dropped.stream);

@@ -28,6 +28,7 @@ public:
   /// The parts of the replica that this class uses. They must outlive it.
   struct other_parts {
     execution& performed;
+    runner& running;
     read_rounds& rounds;
     client_outbox& outbox;
     const state_comparison& comparison;
@@ -71,7 +72,7 @@ private:
     uint32_t stream;
     time_point since;
     std::optional<slot_number> slot_out; // when the query was parked; `nullopt` if it needs the latest state
-    thread* runner = nullptr;            // null while the job waits
+    thread* used_thread = nullptr;       // null while the job waits
     std::shared_ptr<call> opened{};
     bool is_launched = false;
     bool is_closed = false;
@@ -81,8 +82,8 @@ private:
   job_list::iterator find(const client& from, uint32_t stream);
   job_list::iterator next_to_open();
   pending_read* awaiting(const job& running) const;
-  void run(thread& runner, call& opened) const;
-  void finish_if_done(thread& runner);
+  void run(thread& used, call& opened) const;
+  void finish_if_done(thread& used);
   void answer(pending_read& read, call& done);
 
   other_parts parts_;

@@ -73,10 +73,24 @@ public:
   bool has_ready(slot_number slot_out) const {
     return !answerable_.empty() || (!indexed_.empty() && indexed_.front().highest < slot_out);
   }
+  /// Returns whether such a query has also started by `fresh_until`.
+  bool can_take(slot_number slot_out, time_point fresh_until) const {
+    return !answerable_.empty() || (has_ready(slot_out) && indexed_.front().started <= fresh_until);
+  }
+  /// Returns whether `to_ask` would start or retry a round.
+  bool must_ask(time_point now) const {
+    return (!waiting_.empty() && may_start_round(now)) || (!rounds_.empty() && retry_.due(now));
+  }
+  /// Returns true if there is neither a query nor a round.
+  bool is_idle() const { return bytes_ == 0 && rounds_.empty() && answerable_.empty() && held_.empty(); }
   void done(const read& query);
   /// Keeps a query whose remaining answers are blocked by flow control.
   void hold(read query);
   bool holds(const client& from) const { return held_.contains(from); }
+  /// Returns whether `test` is true for any client that `holding` would return.
+  bool holds_any(auto test) const {
+    return std::ranges::any_of(held_, [&](auto& entry) { return entry.second.reads.can_take() && test(entry.first); });
+  }
   /// Returns the clients with held queries that are not parked, starting with the one that has waited longest for a `take_held`.
   std::vector<client> holding() const;
   /// Removes and returns the client's next held query, or `nullopt` if there is none.

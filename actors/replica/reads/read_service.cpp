@@ -4,16 +4,13 @@
 
 namespace synod {
 
-bool read_service::on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client) {
+void read_service::on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client) {
   if (comparison_.is_quarantined()) // After a refusal, the client would not try another replica.
     events_.ignored("Query", "this replica is quarantined", {{"number", query->getNumber()}});
   else if (query->getOperations().getCount() > max_operations)
     refuse(query->getNumber(), client, "it has too many operations");
   else if (!rounds_.add(query, client))
     refuse(query->getNumber(), client, "too many bytes of reads are waiting");
-  else
-    return true;
-  return false;
 }
 
 void read_service::on_awaiting(schema::Awaiting::Reader awaiting, const caf::strong_actor_ptr& client, bool is_performing,
@@ -85,8 +82,12 @@ void read_service::answer_ready(std::optional<int64_t> present, time_point now) 
   if (answering_ || !may_take()) // Later reads of the same client must not overtake a paused one.
     return;
   auto until = fresh_until(present, now);
-  execution_.can_read() ? execution_.start_queries([this, until] { take_ready(until); }) : take_ready(until);
-  if (until < now && execution_.can_read() && rounds_.has_ready(execution_.slot_out())) {
+  if (execution_.can_read() && rounds_.can_take(execution_.slot_out(), until))
+    runner_.start_queries([this, until] { take_ready(until); });
+  else
+    take_ready(until);
+  auto waits_for_time = until < now && execution_.can_read() && rounds_.has_ready(execution_.slot_out());
+  if (waits_for_time && std::exchange(delayed_round_, rounds_.round()) != rounds_.round()) {
     mark_rare<"replica: a read waits for log time">();
     events_.delayed("Query", present ? "log time must pass a deadline first" : "no leader has reported cluster time");
   }
@@ -94,7 +95,7 @@ void read_service::answer_ready(std::optional<int64_t> present, time_point now) 
 
 /// A user's reads have no limit on their work. Held reads are served in turns, so that no client waits for all of another one.
 bool read_service::may_take() const {
-  return execution_.can_read() || execution_.is_timed();
+  return execution_.can_read() || runner_.is_timed();
 }
 
 void read_service::take_ready(time_point until) {
@@ -103,9 +104,6 @@ void read_service::take_ready(time_point until) {
       hold(std::move(*next));
     else
       answer(std::move(*next));
-  if (execution_.can_read() && !parallel_.empty()) // No acknowledgement or turn would wake the streams that are not parked.
-    for (auto& client : rounds_.holding())
-      take_held(client);
 }
 
 /// Returns the latest start of a query that the state may answer. The result is never stored, because cluster time may be wrong
@@ -133,7 +131,7 @@ void read_service::answer(pending_read query) {
   answering_ = nullptr;
   // A read that was never held may contain several streams. Holding splits it, and its next attempt parks it.
   if (execution_.has_met_slow_query() && query.stream)
-    parallel_.add(std::move(query), execution_.now());
+    parallel_.add(std::move(query), runner_.now());
   else if (query.first < query.content->getOperations().getCount())
     hold(std::move(query));
   else
@@ -148,14 +146,9 @@ void read_service::hold(pending_read query) {
   rounds_.end_turn(client);
 }
 
-void read_service::answer_held(const caf::strong_actor_ptr& client) {
-  if (execution_.can_read() && rounds_.holds(client))
-    execution_.start_queries([this, client] { take_held(client); });
-}
-
-void read_service::answer_all_held() {
-  if (auto clients = rounds_.holding(); execution_.can_read() && !clients.empty())
-    execution_.start_queries([this, all = std::move(clients)] {
+void read_service::answer_held() {
+  if (execution_.can_read() && rounds_.holds_any([this](auto& client) { return outbox_.can_answer_queries(client); }))
+    runner_.start_queries([this, all = rounds_.holding()] {
       for (auto& client : all)
         take_held(client);
     });

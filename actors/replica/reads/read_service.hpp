@@ -25,13 +25,12 @@ public:
   /// A query may miss a deadline that is this recent. Otherwise each deadline would delay reads for the time of a write.
   static constexpr std::chrono::milliseconds deadline_tolerance{100};
 
-  /// The environment and the four parts must outlive this object.
-  read_service(environment& host, read_rounds& rounds, execution& state, const state_comparison& comparison,
+  /// The environment and the parts must outlive this object.
+  read_service(environment& host, read_rounds& rounds, execution& state, runner& running, const state_comparison& comparison,
                client_outbox& outbox)
-    : host_{host}, execution_{state}, comparison_{comparison}, outbox_{outbox}, rounds_{rounds} {}
+    : host_{host}, execution_{state}, runner_{running}, comparison_{comparison}, outbox_{outbox}, rounds_{rounds} {}
 
-  /// Returns true if the query waits for a round, or false if it is refused or ignored.
-  bool on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client);
+  void on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client);
   /// Drops the reads that the client no longer awaits, and replies if the replica is busy. `is_performing` means that decided
   /// commands wait for their turn, or that large values are in transit. If `is_machine_stalled`, all clients
   /// except that of the running query should leave.
@@ -46,8 +45,7 @@ public:
   /// batch would have, or `nullopt` if that is unknown.
   void answer_ready(std::optional<int64_t> present, time_point now);
   /// Continues with the queries that flow control or the end of a turn has stopped.
-  void answer_held(const caf::strong_actor_ptr& client);
-  void answer_all_held();
+  void answer_held();
 
   parallel_queries& parallel() { return parallel_; }
   void describe(status_entries& to) const;
@@ -65,11 +63,13 @@ private:
   environment& host_;
   event_reporter events_{host_, "replica"};
   execution& execution_;
+  runner& runner_;
   const state_comparison& comparison_;
   client_outbox& outbox_;
   read_rounds& rounds_;
-  parallel_queries parallel_{{execution_, rounds_, outbox_, comparison_}};
+  parallel_queries parallel_{{execution_, runner_, rounds_, outbox_, comparison_}};
   const caf::actor_control_block* answering_ = nullptr; // the client whose query runs or is paused
+  std::optional<uint64_t> delayed_round_;               // for events only: the latest round when queries waited for log time
   std::chrono::nanoseconds lease_until_{0};             // for events only; 0 without a lease
 };
 

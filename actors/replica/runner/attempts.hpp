@@ -10,8 +10,8 @@
 namespace synod {
 
 /// A write that has exceeded its time is *overdue*, and keeps running until all replicas report that. Stopping it earlier would
-/// only waste its work, because it can fail only with the promises of all. A write that lacks space stops at once. Neither limit
-/// applies to an operation that some replica may have finished.
+/// only waste its work, because it can fail only with the abstentions of all. A write that lacks space stops at once. Neither
+/// limit applies to an operation that some replica may have finished.
 ///
 /// The replica may call its functions while the state machine runs.
 class write_attempt final : public machine_attempt {

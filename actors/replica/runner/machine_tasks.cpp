@@ -1,28 +1,32 @@
 #include "synod/actors/replica/runner/machine_tasks.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
+
 #include <utility>
 
 namespace synod {
 
-void machine_tasks::use_worker(std::unique_ptr<worker> runner, std::function<bool(const std::string&)> on_damage) {
-  worker_ = std::move(runner);
+void machine_tasks::use_worker(std::unique_ptr<worker> thread, std::function<bool(const std::string&)> on_damage) {
+  worker_ = std::move(thread);
   on_damage_ = std::move(on_damage);
 }
 
 void machine_tasks::start(kind what, std::function<void()> task) {
+  check_invariant(paused() == kind::none, "one task", "a task would start while another one is paused");
   kind_ = what;
   ++started_;
   if (!worker_)
     return stack_.start(std::move(task));
   worker_->start(std::move(task));
-  is_blocked_ = worker_->is_paused();
+  is_in_blocking_call_ = worker_->is_paused();
 }
 
 void machine_tasks::resume() {
+  check_invariant(paused() != kind::none && !is_in_blocking_call_, "one task", "no task can continue");
   if (!worker_)
     return stack_.resume();
   worker_->resume();
-  is_blocked_ = worker_->is_paused();
+  is_in_blocking_call_ = worker_->is_paused();
 }
 
 void machine_tasks::abandon() {
@@ -35,7 +39,7 @@ void machine_tasks::abandon() {
 void machine_tasks::finish() {
   if (worker_ && worker_->is_paused())
     worker_->finish();
-  is_blocked_ = false;
+  is_in_blocking_call_ = false;
 }
 
 // The type of an exception does not show whether a disk has caused it, and the state machine may even have caught it.
@@ -65,8 +69,8 @@ void machine_tasks::call(const std::function<void()>& blocking, const machine_st
 void machine_tasks::enter_for(const std::function<void()>& use) const {
   worker_->enter();
   struct leaves {
-    worker& runner;
-    ~leaves() { runner.leave(); }
+    worker& thread;
+    ~leaves() { thread.leave(); }
   } at_the_end{*worker_};
   use();
 }

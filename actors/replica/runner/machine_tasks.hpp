@@ -34,19 +34,19 @@ public:
 
   /// `on_damage` runs in the worker, before a `storage_error` about damaged data. It may block, and returns whether the next
   /// start will replace the data.
-  void use_worker(std::unique_ptr<worker> runner, std::function<bool(const std::string& text)> on_damage);
+  void use_worker(std::unique_ptr<worker> thread, std::function<bool(const std::string& text)> on_damage);
   bool has_worker() const { return worker_ != nullptr; }
 
   /// Runs `task` until it returns or pauses, and passes its exceptions on. Requires that no task is paused.
   void start(kind what, std::function<void()> task);
-  /// Continues the paused task like `start`. Requires that it is not blocked.
+  /// Continues the paused task like `start`. Requires that its blocking call has returned.
   void resume();
   /// Returns the kind of the paused task. A task that runs is not paused.
   kind paused() const { return (worker_ ? worker_->is_paused() : stack_.is_paused()) ? kind_ : kind::none; }
   /// Returns whether the paused task is still within a blocking call.
-  bool is_blocked() const { return is_blocked_; }
+  bool is_in_blocking_call() const { return is_in_blocking_call_; }
   /// Call it after the worker's notification.
-  void on_entered() { is_blocked_ = false; }
+  void on_entered() { is_in_blocking_call_ = false; }
   /// Returns the argument of the latest `machine_context::pause`.
   const std::string& activity() const { return stack_.activity(); }
   uint64_t started() const { return started_; }
@@ -67,7 +67,7 @@ private:
   fiber stack_;
   kind kind_ = kind::none;
   uint64_t started_ = 0;
-  bool is_blocked_ = false;
+  bool is_in_blocking_call_ = false;
   bool is_abandoned_ = false;
 };
 

@@ -81,9 +81,9 @@ bool background_tasks::has_output() const {
 }
 
 void background_tasks::run(time_point now) {
-  if (has_output() || (execution_.is_paused() && execution_.tasks().paused() == execution::task::background))
+  if (has_output() || runner_.tasks().paused() == runner::task::background)
     step_due_since_ = now;
-  while (has_worker() && execution_.has_state() && !execution_.is_paused() && start_next(now)) {
+  while (has_worker() && execution_.has_state() && !runner_.is_paused() && start_next(now)) {
   }
 }
 
@@ -101,14 +101,14 @@ bool background_tasks::start_next(time_point now) {
   auto needs_commit =
     commits_.is_due(slot_out) || (commit_deadline_ && now >= *commit_deadline_) || (must_be_current && has_uncommitted_slots());
   if (has_source_ && (latest_step_.expired() || is_snapshot_new_)) {
-    execution_.start_background_task([this](auto&) { source_.reset(); }, [this] { has_source_ = false; });
+    runner_.start_background_task([this] { source_.reset(); }, [this] { has_source_ = false; });
   } else if (has_storage_ && needs_commit && !execution_.is_in_batch()) { // S2
     start_commit(now);
   } else if (can_open_reader && !is_snapshot_new_) {
     readers_->open_next(latest_commit(), now);
-  } else if (is_snapshot_new_ || (!has_output() && execution_.has_turn_for_background_tasks())) {
+  } else if (is_snapshot_new_ || (!has_output() && runner_.present_turn().allows_background_tasks())) {
     start_step(now - std::exchange(step_due_since_, now));
-  } else if (now >= next_description_ && execution_.has_turn_for_background_tasks()) {
+  } else if (now >= next_description_ && runner_.present_turn().allows_background_tasks()) {
     next_description_ = now + describe_interval;
     start_describing();
   } else {
@@ -126,17 +126,22 @@ retention_points background_tasks::prepare_commit() const {
   return commits_.next_points(slot_out);
 }
 
+/// Blocks.
+stored_commit background_tasks::commit(const retention_points& points) {
+  return execution_.lend_for_saving([&](auto& state) { return directory_->commit(state, points); });
+}
+
 void background_tasks::start_commit(time_point now) {
   commit_deadline_.reset();
   auto done = std::make_shared<stored_commit>();
   auto points = prepare_commit();
-  execution_.start_background_task([this, done, points](auto& state) { *done = directory_->commit(state, points); },
-                                   [this, done, now] {
-                                     if (readers_)
-                                       next_reader_commit_ = now + (1 + pause_per_commit_time) * (execution_.now() - now);
-                                     commits_.on_committed(std::move(*done));
-                                     ++commit_count_;
-                                   });
+  runner_.start_background_task([this, done, points] { *done = commit(points); },
+                                [this, done, now] {
+                                  if (readers_)
+                                    next_reader_commit_ = now + (1 + pause_per_commit_time) * (runner_.now() - now);
+                                  commits_.on_committed(std::move(*done));
+                                  ++commit_count_;
+                                });
 }
 
 void background_tasks::start_step(time_point::duration waited) {
@@ -149,15 +154,15 @@ void background_tasks::start_step(time_point::duration waited) {
                     snapshot_slot_, execution_.slot_out(), latest_commit().slot_out);
   auto wanted_bytes =
     is_first ? 0 : std::min(max_step_bytes, static_cast<size_t>(waited / std::chrono::milliseconds{1}) * step_bytes_per_ms);
-  auto take_step = [this, done, is_first, wanted_bytes, slot = snapshot_slot_](replicated_state& state) {
+  auto take_step = [this, done, is_first, wanted_bytes, slot = snapshot_slot_] {
     const machine_call named{"snapshot", slot};
     if (is_first)
-      source_ = state.machine->begin_snapshot();
+      source_ = execution_.lend_for_saving([](auto& state) { return state.machine->begin_snapshot(); });
     done->read(*source_, wanted_bytes);
     if (done->is_last)
       source_.reset();
   };
-  execution_.start_background_task(take_step, [this, done, to = latest_step_] {
+  runner_.start_background_task(take_step, [this, done, to = latest_step_] {
     has_source_ = !done->is_last;
     if (auto latest = to.lock())
       *latest = std::move(*done);
@@ -166,8 +171,8 @@ void background_tasks::start_step(time_point::duration waited) {
 
 void background_tasks::start_describing() {
   auto entries = std::make_shared<status_entries>();
-  execution_.start_background_task([entries](auto& state) { *entries = description_of(*state.machine); },
-                                   [this, entries] { description_ = std::move(*entries); });
+  runner_.start_background_task([this, entries] { *entries = description_of(*execution_.state().machine); },
+                                [this, entries] { description_ = std::move(*entries); });
 }
 
 // The last commit saves only a short replay, but lets other tools see all data in the directory of a stopped node.
@@ -175,11 +180,11 @@ void background_tasks::stop(bool should_commit) {
   if (!has_worker() || !execution_.has_state())
     return;
   if (should_commit && has_uncommitted_slots() && !execution_.is_in_batch()) // S2
-    execution_.run_last_background_task([this, points = prepare_commit()](auto& state) { directory_->commit(state, points); });
-  execution_.run_last_background_task([this](replicated_state& state) {
+    runner_.run_last_background_task([this, points = prepare_commit()] { commit(points); });
+  runner_.run_last_background_task([this] {
     source_.reset();
     if (has_storage_)
-      state.machine.traits().storage->close();
+      execution_.state().machine.traits().storage->close();
   });
 }
 

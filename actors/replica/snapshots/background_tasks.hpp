@@ -36,9 +36,9 @@ public:
     ~readers() = default;
   };
 
-  /// `state` must outlive this object. A state on disk needs `directory`. See `commit_schedule` for `after_bytes`.
-  background_tasks(execution& state, std::optional<state_directory> directory, uint64_t after_bytes)
-    : execution_{state}, directory_{std::move(directory)}, commits_{after_bytes} {}
+  /// `state` and `running` must outlive this object. A state on disk needs `directory`. See `commit_schedule` for `after_bytes`.
+  background_tasks(execution& state, runner& running, std::optional<state_directory> directory, uint64_t after_bytes)
+    : execution_{state}, runner_{running}, directory_{std::move(directory)}, commits_{after_bytes} {}
 
   /// Runs the background tasks that are due, until one pauses. Call it before each batch, and periodically.
   void run(time_point now);
@@ -82,15 +82,17 @@ private:
   /// A step that has waited for queries or batches reads more. One chunk for each slow query would make an export take hours.
   static constexpr size_t step_bytes_per_ms = 64u << 10, max_step_bytes = 16u << 20;
 
-  bool has_worker() const { return execution_.tasks().has_worker(); }
+  bool has_worker() const { return runner_.tasks().has_worker(); }
   bool has_uncommitted_slots() const { return has_storage_ && commits_.has_changes(execution_.slot_out()); }
   bool start_next(time_point now);
   retention_points prepare_commit() const;
+  stored_commit commit(const retention_points& points);
   void start_commit(time_point now);
   void start_step(time_point::duration waited);
   void start_describing();
 
   execution& execution_;
+  runner& runner_;
   std::optional<state_directory> directory_;
   bool has_storage_ = execution_.state().machine.traits().storage != nullptr;
   commit_schedule commits_;

@@ -79,6 +79,10 @@ public:
     auto is_routine_due = options_.are_exports ? is_scan_due_ : since_bytes_ >= threshold_bytes_;
     return !source_ && (is_routine_due || is_wanted(slot_out)) && retry_.due(now);
   }
+  /// Returns true if no snapshot is due or in progress, and no file may have to be removed.
+  bool is_idle(slot_number slot_out, time_point now) const {
+    return !source_ && obsolete_.empty() && pinned_.empty() && !due(slot_out, now);
+  }
   /// `database_bytes` is the size of a state on disk. Its log of changes may grow during the snapshot, which needs free space.
   void begin(std::unique_ptr<state_snapshot> content, uint64_t database_bytes = 0, time_point now = {});
   bool is_exporting() const { return options_.are_exports && file_; }

@@ -62,8 +62,9 @@ void snapshot_taker::begin_snapshot(time_point now) {
   mark_rare<"replica: exports its latest commit while a write is undone">(is_undone);
   auto token = std::max<uint64_t>(1, host_.random());
   auto chunks = background_.begin_snapshot();
+  auto of_present_state = [&](auto& state) { return std::make_unique<state_snapshot>(state, origin_, token, std::move(chunks)); };
   local_.begin(is_undone ? snapshot_of_mark(background_.latest_commit().mark, execution_.state(), token, std::move(chunks))
-                         : execution_.begin_snapshot<state_snapshot>(origin_, token, std::move(chunks)),
+                         : execution_.lend_for_saving(of_present_state),
                state_bytes(), now);
   events_.changed("writing a snapshot", "enough bytes were performed, or a snapshot was requested", {{"slot_out", slot_out}});
   if (local_.is_exporting())

@@ -38,6 +38,8 @@ public:
   bool is_active() const { return is_active_; }
   /// Returns whether a snapshot that is due should start later.
   bool is_draining() const { return is_draining_; }
+  /// Returns true if no snapshot needs the state, or is about to.
+  bool is_idle() const { return !since_ && compared_after_ == 0; }
 
 private:
   slot_number compared_after_ = 0;

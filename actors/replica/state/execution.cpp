@@ -58,38 +58,23 @@ bool reads_versions(schema::Query::Reader query) {
 
 } // namespace
 
-execution::execution(replicated_state initial) : state_{std::move(initial)}, commands_{state_.machine.traits().commands} {}
-
-// A bug of the database could report damage for one write on all replicas. They would then all discard their databases. A lone
-// replica has no second opinion.
-void execution::use_worker(std::unique_ptr<worker> runner, std::function<void(const std::string&)> on_damage) {
-  tasks_.use_worker(std::move(runner), [this, record = std::move(on_damage)](const std::string& text) {
-    auto is_certain = !tracker_->running() || !tracker_->may_fail() || members().for_slot(slot_out()).replicas().size() == 1;
-    if (is_certain)
-      record(text);
-    return is_certain;
-  });
-  if (state_.machine.traits().storage && clock_)
-    write_attempt_.emplace(*clock_, *tracker_);
+execution::execution(replicated_state initial, runner& running)
+  : state_{std::move(initial)}, runner_{running}, commands_{state_.machine.traits().commands} {
+  runner_.use_machine(state_.machine);
 }
 
 void execution::abandon() {
-  tasks_.abandon();
+  runner_.abandon();
   on_abandon();
   if (undone())
     continue_batch(true);
-}
-
-std::optional<operation_id> execution::overdue() const {
-  auto is_running = write_attempt_ && tasks_.paused() == task::batch && tracker_->running();
-  return is_running && write_attempt_->is_overdue() ? std::optional{operation_} : std::nullopt;
 }
 
 void execution::continue_batch(bool has_limits) {
   if (!has_limits)
     batch_->unlimited = operation_;
   batch_->undone.reset();
-  static_cast<void>(tracker_->finish()); // A higher frontier is always safe.
+  static_cast<void>(runner_.tracker_of_task().finish()); // A higher frontier is always safe.
 }
 
 replicated_state execution::install(replicated_state next) {
@@ -98,40 +83,31 @@ replicated_state execution::install(replicated_state next) {
   commands_ = command_table<>{next.machine.traits().commands}; // The names belong to the state machine.
   mark_rare<"replica: installs a snapshot within a batch">(is_in_batch());
   batch_.reset();
-  failing_ = {};
-  counted_work_ = next.machine.work();
+  failures_in_place_ = {};
   failed_writes_ = 0;
   replaced_slot_out_ = highest_slot_out();
-  return std::exchange(state_, std::move(next));
+  std::swap(state_, next);
+  runner_.use_machine(state_.machine);
+  return next;
 }
 
 std::vector<execution::outcome> execution::perform(const message<schema::Pvalue>& decided, replies& to) {
   check_invariant(decided->getSlot() == slot_out(), "R2", "cannot perform slot {} while slot_out is {}", decided->getSlot(),
                   slot_out());
-  auto elapsed = take_time(); // Other actors have run since the last call.
+  runner_.enter_batch(!batch_);
   if (!batch_)
     begin_batch(decided);
-  if (is_paused() && tasks_.has_worker()) // So has the state machine.
-    batch_->work += elapsed;
-  is_paused() ? tasks_.resume() : tasks_.start(task::batch, [this, &to] { perform_requests(to); });
-  if (is_paused()) {
-    mark_rare<"replica: a command pauses">();
-    count_batch_work();
-    batch_work_ = std::max(batch_work_, work_per_turn);
-  }
+  runner_.run_batch([this, &to] { perform_requests(to); });
   if (!batch_->is_complete) {
     mark_rare<"replica: a turn ends within a batch">();
-    batch_->was_interrupted = true;
+    batch_->took_several_turns = true;
     return {};
   }
   ++state_.slot_out; // R4
-  if (!failing_.empty())
-    state_.failures.latest = std::exchange(failing_, {});
+  if (!failures_in_place_.empty())
+    state_.failures.latest = std::exchange(failures_in_place_, {});
   auto done = *std::exchange(batch_, std::nullopt);
-  last_batch_work_ = done.work;
-  had_long_query_ = false;
-  if (done.was_interrupted) // Ends the turn, or reads would never find a moment between two batches.
-    batch_work_ = std::max(batch_work_, work_per_turn);
+  runner_.finish_batch(done.took_several_turns);
   return std::move(done.outcomes);
 }
 
@@ -149,15 +125,15 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   notifications.begin_batch(slot_out, log_time);
   notifications.keep(machine.traits().kept_notification_bytes);
   context_ = batch_context();
-  if (!tasks_.has_worker())
+  if (!has_worker())
     announce_batch();
   for (auto expired : sessions.expire(log_time))
     machine.end_session(expired, std::nullopt, batch_context());
-  fails_ = batch.getFailed();
+  is_marked_as_failed_ = batch.getFailed();
   batch_ = unfinished_batch{decided};
-  batch_->is_announced = !tasks_.has_worker();
+  batch_->is_announced = !has_worker();
   batch_->outcomes.reserve(requests);
-  count_batch_work();
+  runner_.count_batch_work();
 }
 
 bool execution::background_step() {
@@ -175,60 +151,29 @@ machine_context execution::batch_context(uint64_t session) {
           .slot = slot_out(),
           .session = session,
           .version = state_.machine_version(),
-          .sink = tasks_.has_worker() ? static_cast<notification_sink*>(this) : &state_.notifications,
-          .on_warning = tasks_.has_worker() ? &warn_from_worker_ : &on_warning,
+          .sink = has_worker() ? static_cast<notification_sink*>(this) : &state_.notifications,
+          .on_warning = has_worker() ? &warn_from_worker_ : &on_warning,
           .rules = std::max<uint16_t>(1, state_.version.rules),
-          .attempt = write_attempt_ && state_.version.rules >= first_rules_with_failures ? &*write_attempt_ : nullptr,
+          .attempt = state_.version.rules >= first_rules_with_failures ? runner_.attempt_of_write() : nullptr,
           .group = group};
 }
 
 /// Stores a notification of a blocking call.
 position execution::emit(std::string_view content) {
   position emitted;
-  tasks_.enter_for([&] {
-    if (context_.attempt && tracker_->running())
+  runner_.tasks().enter_for([&] {
+    if (context_.attempt && runner_.tracker().running())
       state_.notifications.begin_tentative();
     emitted = state_.notifications.emit(content);
   });
   return emitted;
 }
 
-template <class Call>
-void execution::call_machine(Call call) const {
-  tasks_.has_worker() ? tasks_.call(std::ref(call), state_.machine.traits().storage) : call();
-}
-
-void execution::start_background_task(std::function<void(replicated_state&)> blocking, std::function<void()> then) {
-  tasks_.start(task::background, [this, blocking = std::move(blocking), then = std::move(then)] {
-    call_machine([&] { blocking(state_); });
-    then();
-  });
-}
-
-void execution::run_last_background_task(std::function<void(replicated_state&)> blocking) try {
-  start_background_task(std::move(blocking), [] {});
-  tasks_.finish();
-} catch (...) { // The log has all that a failed commit lacks.
-}
-
-void execution::resume_query_or_background_task() {
-  auto paused = tasks_.paused();
-  if (paused == task::none || paused == task::batch || tasks_.is_blocked())
-    return;
-  take_time(); // Other actors have run since the pause.
-  had_long_query_ |= paused == task::query;
-  has_paused_query_ |= paused == task::query;
-  if (had_long_query_) // Otherwise queries and background tasks could alternate, and leave no turn for batches.
-    end_turn_of_reads();
-  had_long_background_task_ = paused == task::background;
-  tasks_.resume();
-}
-
 /// Continues with the batch until the turn ends. Runs as a task.
 void execution::perform_requests(replies& to) {
-  tracker_->use_this_thread();
+  runner_.tracker_of_task().use_this_thread();
   if (!std::exchange(batch_->is_announced, true))
-    call_machine([this] { announce_batch(); });
+    runner_.call_machine([this] { announce_batch(); });
   for (auto requests = batch_->decided->getValue().getRequests(); batch_->request < requests.size(); ++batch_->request)
     if (!can_perform() || !perform_request(requests[batch_->request], to))
       return;
@@ -250,33 +195,6 @@ bool execution::perform_request(schema::Request::Reader request, replies& to) {
     batch_->is_in_request = !perform_commands(request.getCommands(), to, outcomes);
   }
   return !batch_->is_in_request;
-}
-
-/// Returns the state machine's work since the last call.
-uint64_t execution::take_work() {
-  auto before = std::exchange(counted_work_, state_.machine.work());
-  return counted_work_ != 0 ? counted_work_ - before : take_time();
-}
-
-/// Returns the nanoseconds since the last call, or 0 unless `is_timed`.
-uint64_t execution::take_time() {
-  if (!is_timed())
-    return 0;
-  auto before = std::exchange(counted_until_, clock_->now());
-  return static_cast<uint64_t>(std::chrono::nanoseconds{counted_until_ - before}.count());
-}
-
-uint64_t execution::take_excess_work() {
-  auto before = batch_work_ + read_work_;
-  batch_work_ = std::min(batch_work_, work_per_turn);
-  read_work_ = std::min(read_work_, work_per_turn);
-  return before - batch_work_ - read_work_;
-}
-
-void execution::count_batch_work() {
-  auto work = take_work();
-  batch_work_ += work;
-  batch_->work += work;
 }
 
 /// Stops the process if this release cannot perform the batch, because other replicas would get another result.
@@ -333,13 +251,13 @@ void execution::open(schema::Open::Reader opening, uint64_t id, std::vector<outc
 void execution::close(uint64_t session, std::optional<uint64_t> successor) {
   state_.sessions.close(session);
   state_.machine.end_session(session, successor, batch_context());
-  count_batch_work();
+  runner_.count_batch_work();
 }
 
 /// Performs commands from the session's next cid on. Skips duplicates, and commands whose predecessors are missing. Returns false
 /// if the turn ends first. The next call then skips the performed commands like duplicates.
 bool execution::perform_commands(schema::Commands::Reader commands, replies& to, std::vector<outcome>& outcomes) {
-  using turn = session_table::turn;
+  using order = session_table::order;
   auto& sessions = state_.sessions;
   auto session = commands.getSession();
   auto count = commands.getOperations().getCount();
@@ -355,18 +273,21 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
     outcomes.push_back({outcome::kind::performed, session, next});
     return true;
   }
-  if (auto position = sessions.turn_of(session, first + skip); position != turn::now) {
+  if (auto position = sessions.order_of(session, first + skip); position != order::now) {
     skipped_ += count - skip;
-    outcomes.push_back({position == turn::too_early ? outcome::kind::too_early : outcome::kind::ended, session, first});
+    outcomes.push_back({position == order::too_early ? outcome::kind::too_early : outcome::kind::ended, session, first});
     return true;
   }
+  if (checks_costly_invariants) // The note and the page rely on this, because they store only the latest operation.
+    check_invariant(operation_ <= operation_id{slot_out(), batch_->request, skip}, "frontier",
+                    "slot {} would repeat an operation before {}", slot_out(), to_string(operation_));
   context_ = batch_context(session);
   auto keep_results = sessions.keeps_results(session);
   auto cid = first + skip;
   std::optional<reply_packer<commands_format>> replies;
   if (to.wanted(session))
     replies.emplace(commands_format{session, first}, skip, count - skip, to, &command_replies_);
-  auto work_before = batch_->work;
+  auto work_before = runner_.batch_work();
   auto is_open = true; // A command may close the session.
   for_each(commands.getOperations(), skip, [&](auto& op) {
     auto output = replies ? replies->next() : reply{};
@@ -378,7 +299,7 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
         replies->take_back();
       return false;
     }
-    if (!replies && keep_results && batch_->was_interrupted && to.wanted(session)) { // The client has arrived during a pause.
+    if (!replies && keep_results && batch_->took_several_turns && to.wanted(session)) { // The client has arrived during a pause.
       auto index = static_cast<unsigned>(cid - first);
       output = replies.emplace(commands_format{session, first}, index, count - index, to).next();
       auto kept = sessions.result(session, cid);
@@ -390,11 +311,11 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
     // A paused command must not count as performed, or its repetition would get "the result is no longer kept".
     is_open = sessions.advance(session, state_.log_time);
     ++cid;
-    count_batch_work();
+    runner_.count_batch_work();
     return can_perform() || !is_open; // A closed session has no next cid to resume from.
   });
-  if (replies && is_timed() && cid > first + skip && !batch_->undone)
-    replies->set_command_time((batch_->work - work_before) / (cid - first - skip));
+  if (replies && runner_.is_timed() && cid > first + skip && !batch_->undone)
+    replies->set_command_time((runner_.batch_work() - work_before) / (cid - first - skip));
   if (replies)
     replies->finish();
   if (cid < first + count)
@@ -422,7 +343,7 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
       if (op.what() == operation::kind::command)
         prefetched_.push_back(op.texts());
     }
-    if (!prefetched_.empty() && !fails_)
+    if (!prefetched_.empty() && !is_marked_as_failed_)
       state_.machine.prefetch(prefetched_);
     for (size_t i = 0; i < count; ++i) {
       if (!use(ahead_[i]))
@@ -465,9 +386,9 @@ bool execution::apply(uint64_t session, uint64_t cid, bool keep_result, const op
 /// false if it is undone.
 bool execution::attempt(uint64_t session, const operation& requested, reply result) {
   ++performed_;
-  if (!failing_.empty() && fail_in_place(requested, result))
+  if (!failures_in_place_.empty() && fail_in_place(requested, result))
     return true;
-  auto& tracker = *tracker_;
+  auto& tracker = runner_.tracker_of_task();
   tracker.begin(operation_);
   try {
     if (!context_.attempt)
@@ -494,7 +415,7 @@ bool execution::attempt(uint64_t session, const operation& requested, reply resu
 bool execution::apply_undoable(uint64_t session, const operation& requested, reply result) {
   auto counts = std::pair{state_.commands_failed, failed_writes_};
   auto singletons = requested.what() == operation::kind::transaction ? std::optional{state_.singletons} : std::nullopt;
-  write_attempt_->begin(batch_->unlimited != operation_);
+  runner_.attempt_of_write()->begin(batch_->unlimited != operation_);
   try {
     apply_operation(session, requested, result);
   } catch (const operation_undone&) {
@@ -503,7 +424,7 @@ bool execution::apply_undoable(uint64_t session, const operation& requested, rep
     if (singletons)
       state_.singletons = std::move(*singletons);
     --performed_;
-    batch_->undone = {operation_, write_attempt_->cause()};
+    batch_->undone = {operation_, runner_.attempt_of_write()->cause()};
   }
   state_.notifications.end_tentative(batch_->undone.has_value());
   return !batch_->undone;
@@ -511,11 +432,12 @@ bool execution::apply_undoable(uint64_t session, const operation& requested, rep
 
 /// Returns false if the present operation does not fail.
 bool execution::fail_in_place(const operation& requested, reply result) {
-  auto* failed = failing_.find(operation_);
+  auto* failed = failures_in_place_.find(operation_);
   auto has_commands = requested.what() == operation::kind::command || requested.what() == operation::kind::transaction;
   if (!failed || (failed->operation != operation_ && !has_commands))
     return false;
-  refuse(result, failing_.error_of(operation_), failed->operation == operation_ ? error_kind::INTERRUPTED : error_kind::REFUSED);
+  refuse(result, failures_in_place_.error_of(operation_),
+         failed->operation == operation_ ? error_kind::INTERRUPTED : error_kind::REFUSED);
   auto& history = state_.failures;
   ++history.count;
   if (failed->operation != operation_)
@@ -604,7 +526,7 @@ void execution::apply_command(arguments command, reply result) {
 }
 
 void execution::apply_to_machine(arguments command, reply result) {
-  if (fails_) {
+  if (is_marked_as_failed_) {
     ++state_.commands_failed;
     return result.replace_by_error(command_failed_error, result.taken());
   }
@@ -614,17 +536,17 @@ void execution::apply_to_machine(arguments command, reply result) {
   if (state_.engine.is_released() && spec->access == command_spec::write)
     return refuse(result, engine_released_error);
   auto taken = result.taken();
-  tracker_->set_command(spec->name);
+  runner_.tracker_of_task().set_command(spec->name);
   if (spec->first_key == 0)
     track_wrapped_command(command);
   try {
-    call_machine([&] { state_.machine->apply(aligned_arguments{command, aligns_}, result, context_); });
+    runner_.call_machine([&] { state_.machine->apply(aligned_arguments{command, aligns_}, result, context_); });
     failed_writes_ += std::exchange(context_.has_failed_write, false);
     result.mark_error(error_kind::FAILED, context_.rules);
   } catch (const fiber::abandoned&) {
     throw;
   } catch (const storage_error& failure) {
-    tracker_->freeze(failure.is_damage ? interruption_cause::DAMAGE : interruption_cause::STORAGE);
+    runner_.tracker_of_task().freeze(failure.is_damage ? interruption_cause::DAMAGE : interruption_cause::STORAGE);
     throw storage_error{fmt::format("slot {}: command '{}': {}", slot_out(), spec->name, failure.what())};
   } catch (const std::bad_alloc&) {
     interrupt(command, interruption_cause::MEMORY);
@@ -632,11 +554,11 @@ void execution::apply_to_machine(arguments command, reply result) {
     interrupt(command, interruption_cause::CRASH);
   } catch (const std::exception& why) {
     if (context_.attempt && context_.attempt->is_stopped()) {
-      on_warning(
-        fmt::format("the command '{}' {} here, and is undone: {};", spec->name, text_of(write_attempt_->cause()), why.what()));
+      on_warning(fmt::format("the command '{}' {} here, and is undone: {};", spec->name,
+                             text_of(runner_.attempt_of_write()->cause()), why.what()));
       throw operation_undone{};
     }
-    fail_command(command, result, taken);
+    reply_with_exception(command, result, taken);
     ++state_.commands_failed;
     failed_writes_ += spec->access == command_spec::write;
   } catch (...) {
@@ -648,9 +570,9 @@ void execution::apply_to_machine(arguments command, reply result) {
 void execution::track_wrapped_command(arguments command) {
   auto inner = unwrapped(command);
   if (auto* spec = inner.words.size() < command.size() ? spec_of(inner.words) : nullptr)
-    tracker_->set_command(spec->name);
+    runner_.tracker_of_task().set_command(spec->name);
   if (!inner.user.empty())
-    tracker_->set_user(inner.user);
+    runner_.tracker_of_task().set_user(inner.user);
 }
 
 unwrapped_command execution::unwrapped(arguments command) const {
@@ -660,8 +582,8 @@ unwrapped_command execution::unwrapped(arguments command) const {
 
 /// Stops the node because of the current exception.
 void execution::interrupt(arguments command, interruption_cause cause) {
-  tracker_->freeze(cause);
-  throw std::runtime_error{describe_exception(command) + "; " + tracker_->advice(slot_out())};
+  runner_.tracker_of_task().freeze(cause);
+  throw std::runtime_error{describe_exception(command) + "; " + runner_.tracker().advice(slot_out())};
 }
 
 /// Call it in a `catch` block.
@@ -679,7 +601,7 @@ std::string execution::describe_exception(arguments command) const {
 }
 
 /// Replaces the reply by an error, and reports the current exception. `taken` is `result.taken()` before the command.
-void execution::fail_command(arguments command, reply result, size_t taken) const {
+void execution::reply_with_exception(arguments command, reply result, size_t taken) const {
   mark_rare<"replica: a command throws">();
   result.replace_by_error(command_failed_error, taken);
   result.mark_error(error_kind::FAILED, state_.version.rules);
@@ -693,9 +615,9 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
   auto may_divide = [&] { return is_divisible ? *is_divisible : is_divisible.emplace(!reads_versions(query)); };
   reply_packer<query_format> replies{{query.getNumber()}, first, count - first, sink, &query_replies_};
   auto i = first;
-  auto has_readers = state_.machine.traits().reader_threads > 0 && clock_ && may_divide();
+  auto has_readers = runner_.has_readers() && may_divide();
   has_met_slow_query_ = false;
-  take_time(); // Other actors have run since the last call.
+  runner_.enter_query();
   for_each(query.getOperations(), first, [&](auto& next) {
     if (!can_read() && (i == first || may_divide()))
       return false;
@@ -705,9 +627,9 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
       if (!sink.can_send() && may_divide())
         return false;
     }
-    auto limited = has_readers ? std::optional<query_attempt>{*clock_} : std::nullopt;
+    auto limited = has_readers ? std::optional<query_attempt>{runner_.clock()} : std::nullopt;
     answer_operation(next, replies.next(), {limited ? &*limited : nullptr});
-    read_work_ += take_work();
+    runner_.count_read_work();
     has_met_slow_query_ = limited && limited->is_stopped();
     if (has_met_slow_query_)
       replies.take_back();
@@ -718,7 +640,7 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
   replies.finish();
   reads_ += i - first;
   if (i > first)
-    tracker_->on_read(slot_out());
+    runner_.tracker_of_task().on_read(slot_out());
   return i;
 }
 
@@ -766,14 +688,14 @@ void execution::query_machine(arguments command, reply result, query_mode mode) 
   };
   auto taken = result.taken();
   try {
-    call_machine(query);
+    runner_.call_machine(query);
     result.mark_error(error_kind::FAILED, at.rules);
   } catch (...) {
-    fail_query(command, result, taken);
+    handle_query_exception(command, result, taken);
   }
 }
 
-void execution::fail_query(arguments command, reply result, size_t taken) const {
+void execution::handle_query_exception(arguments command, reply result, size_t taken) const {
   try {
     throw;
   } catch (const violated_invariant&) {
@@ -783,7 +705,7 @@ void execution::fail_query(arguments command, reply result, size_t taken) const 
   } catch (const fiber::abandoned&) {
     throw;
   } catch (...) { // If this process stopped, the client would repeat the query at the next replica.
-    fail_command(command, result, taken);
+    reply_with_exception(command, result, taken);
   }
 }
 
@@ -796,7 +718,7 @@ bool execution::is_performed(schema::Request::Reader request) const {
     return has_state() && request.getConfiguration().getNumber() <= state_.members.latest().number();
   auto commands = request.getCommands();
   auto last = commands.getFirstCid() + commands.getOperations().getCount() - 1;
-  return state_.sessions.turn_of(commands.getSession(), last) == session_table::turn::performed;
+  return state_.sessions.order_of(commands.getSession(), last) == session_table::order::performed;
 }
 
 } // namespace synod

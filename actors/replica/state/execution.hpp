@@ -2,17 +2,13 @@
 #pragma once
 
 #include "synod/actors/replica/notifications/notification_log.hpp"
-#include "synod/actors/replica/runner/attempts.hpp"
-#include "synod/actors/replica/runner/machine_tasks.hpp"
+#include "synod/actors/replica/runner/runner.hpp"
 #include "synod/actors/replica/singletons/singleton_table.hpp"
 #include "synod/actors/replica/state/failure_history.hpp"
 #include "synod/actors/replica/state/reply_packer.hpp"
 #include "synod/actors/replica/state/session_table.hpp"
 #include "synod/actors/role/cluster.hpp"
-#include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
-#include "synod/actors/role/machine/machine_handle.hpp"
-#include "synod/actors/role/running/operation_tracker.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -67,11 +63,9 @@ struct replicated_state {
 /// that leaves an operation interrupts it, and writes the note (`operation_tracker`). A state on disk may instead *undo* an
 /// operation that runs away (`write_attempt`). The batch then waits at that operation, until `continue_batch`.
 ///
-/// Batches, queries and background work are tasks, of which one runs or is paused at a time (`machine_tasks`). They take turns.
+/// The `runner` decides when, and in which thread, the state machine is called.
 class execution final : private notification_sink {
 public:
-  using task = machine_tasks::kind;
-
   /// Receives the replies to commands.
   class replies : public reply_sink<commands_format> {
   public:
@@ -96,18 +90,18 @@ public:
     bool operator==(const outcome&) const = default;
   };
 
-  explicit execution(replicated_state initial);
+  /// `running` must outlive this object, and serve no other.
+  execution(replicated_state initial, runner& running);
+  ~execution() { runner_.abandon(); }
+  execution(const execution&) = delete;
+  execution& operator=(const execution&) = delete;
 
   /// Performs the batch that is decided for slot_out (R2, R3) and increments slot_out. Returns the outcomes in request order.
-  /// If the turn's work is used up before the end, returns nothing. Call it again with the same arguments after `begin_turn`.
+  /// If the turn's work is used up before the end, returns nothing. Call it again with the same arguments in the next turn.
   std::vector<outcome> perform(const message<schema::Pvalue>& decided, replies& to);
 
   /// Makes operations of the next or present batch fail in place. They get an error, and never reach the state machine.
-  void fail_in_batch(slot_failures failing) { failing_ = std::move(failing); }
-  /// Returns the present operation if it has exceeded the state machine's time, and still runs.
-  std::optional<operation_id> overdue() const;
-  /// Lets the state machine undo the overdue operation, unless that finishes first.
-  void stop_overdue() { write_attempt_->request_stop(); }
+  void fail_in_batch(slot_failures failing) { failures_in_place_ = std::move(failing); }
   /// Returns the operation at which the batch waits, or `nullopt`. For the tracker, that operation still runs.
   std::optional<failed_operation> undone() const { return batch_ ? batch_->undone : std::nullopt; }
   /// Lets `perform` fail the undone operation, or run it again.
@@ -116,71 +110,34 @@ public:
   const message<schema::Pvalue>& present_batch() const { return batch_->decided; }
   /// Returns the version of the rules under which the batch would be performed next.
   uint16_t rules_for(schema::Batch::Reader batch) const { return std::max(state_.version.rules, batch.getRules()); }
-  /// Reports each operation to `tracker`. Call it before the first batch.
-  void use_tracker(std::shared_ptr<operation_tracker> tracker) { tracker_ = std::move(tracker); }
-  const operation_tracker& tracker() const { return *tracker_; }
 
   /// Returns whether `perform` has stopped within a batch. Reads, snapshots and subscribers must then wait.
   bool is_in_batch() const { return batch_.has_value(); }
   /// Returns whether the state is that between two slots, which reads and snapshots may see.
   bool has_whole_slots() const { return has_state() && !is_in_batch(); }
-  /// Returns whether a task has stopped within a call of the state machine. No other task can start then.
-  bool is_paused() const { return tasks_.paused() != task::none; }
-  const machine_tasks& tasks() const { return tasks_; }
-  /// See `machine_tasks` for these three functions. The state is unusable after a batch was abandoned.
-  void use_worker(std::unique_ptr<worker> runner, std::function<void(const std::string&)> on_damage);
-  void on_worker_entered() { tasks_.on_entered(); }
+  /// Returns whether a call of the state machine is unfinished, so that no other one can start.
+  bool is_paused() const { return runner_.is_paused(); }
+  bool can_read() const { return runner_.present_turn().allows_reads() && has_whole_slots() && !is_paused(); }
+  /// Ends all calls of the state machine. The state is unusable if a batch was among them.
   void abandon();
-  /// Counts nanoseconds of `clock` as the work of a state machine that counts none itself. `clock` must outlive this object.
-  void use_clock(const caf::actor_clock& clock) { clock_ = &clock; }
-  /// Requires `use_clock`.
-  caf::actor_clock::time_point now() const { return clock_->now(); }
-  /// Returns whether work is measured by that clock.
-  bool is_timed() const { return counted_work_ == 0 && clock_; }
-  /// Allows `machine_work::work_per_turn` for batches, and the same for reads.
-  void begin_turn() {
-    batch_work_ = read_work_ = 0;
-    had_long_background_task_ = false;
-  }
-  void end_turn_of_reads() { read_work_ = std::max(read_work_, work_per_turn); }
-  /// Returns whether a query has been paused since the last call, and has ended.
-  bool take_long_query() { return tasks_.paused() != task::query && std::exchange(has_paused_query_, false); }
-  bool can_perform() const { return batch_work_ < work_per_turn; }
-  bool can_read() const { return read_work_ < work_per_turn && has_whole_slots() && !is_paused(); }
-  bool has_turn_for_background_tasks() const { return !had_long_background_task_; }
-  /// Returns the work by which batches and reads have exceeded their turn, and forgets it. The turn stays used up.
-  uint64_t take_excess_work();
-  /// Returns the work of the batch that was completed last.
-  uint64_t last_batch_work() const { return last_batch_work_; }
-
-  /// Runs a function that calls `answer`, as a task. Requires `can_read`.
-  void start_queries(std::function<void()> answer_some) { tasks_.start(task::query, std::move(answer_some)); }
-  /// Runs `blocking` in the worker, and then `then`. Only the latter may use the replica's other data. Requires `!is_paused()`.
-  void start_background_task(std::function<void(replicated_state&)> blocking, std::function<void()> then);
-  /// Runs a last background task, and waits for it. Ignores its exceptions.
-  void run_last_background_task(std::function<void(replicated_state&)> blocking);
-  /// Continues a paused query or background task, unless it is blocked. The turn of its kind ends, so that the other kinds run
-  /// too.
-  void resume_query_or_background_task();
 
   /// Answers a query's operations from index `first` on, while flow control and `can_read` allow. Returns the index of the first
   /// unanswered operation. A query that reads key versions is answered completely, so that versions and values come from the same
-  /// state.
+  /// state. Runs within `runner::start_queries`.
   unsigned answer(schema::Query::Reader query, unsigned first, reply_sink<query_format>& sink);
   /// Returns whether `answer` has ended at an operation that should run on a reader.
   bool has_met_slow_query() const { return has_met_slow_query_; }
   using query_function = std::function<void(arguments command, reply result, const machine_context& at)>;
-  /// Answers one operation, with `instead` in place of the state machine's `query`. Runs within `start_queries`.
+  /// Answers one operation, with `instead` in place of the state machine's `query`. Runs like `answer`.
   void answer_with(const operation& requested, reply result, const query_function& instead) const;
   /// Turns the current exception of a query into an error reply, or rethrows it if it must stop the replica. `taken` is
   /// `result.taken()` before the query.
-  void fail_query(arguments command, reply result, size_t taken) const;
+  void handle_query_exception(arguments command, reply result, size_t taken) const;
 
-  /// Returns a new `Snapshot` of the state, which must not outlive it. The type is a parameter, because snapshots/ depends on
-  /// this directory.
-  template <class Snapshot>
-  std::unique_ptr<Snapshot> begin_snapshot(auto&&... further) {
-    return std::make_unique<Snapshot>(state_, std::forward<decltype(further)>(further)...);
+  /// Returns `save(state)`. Snapshots and commits need non-const calls of the state machine, but must change no replicated data.
+  template <class Save>
+  auto lend_for_saving(Save save) {
+    return save(state_);
   }
   /// See `machine_work::background_step`.
   bool background_step();
@@ -224,16 +181,13 @@ public:
   uint64_t reads() const { return reads_; }
 
 private:
-  static constexpr auto& work_per_turn = shrinkable<"replica: work per turn", machine_work::work_per_turn, 500>();
-
   struct unfinished_batch {
     message<schema::Pvalue> decided;
     unsigned request = 0;       // index of the next request
     bool is_in_request = false; // some commands of that request are performed
     bool is_announced = false;  // to the state machine
     bool is_complete = false;
-    bool was_interrupted = false;
-    uint64_t work = 0;
+    bool took_several_turns = false;
     std::optional<failed_operation> undone{};
     std::optional<operation_id> unlimited{}; // another replica has performed it
     std::vector<outcome> outcomes{};
@@ -243,13 +197,10 @@ private:
   void announce_batch();
   machine_context batch_context(uint64_t session = 0);
   position emit(std::string_view content) override;
-  template <class Call>
-  void call_machine(Call call) const;
   void perform_requests(replies& to);
   bool perform_request(schema::Request::Reader request, replies& to);
-  uint64_t take_work();
-  uint64_t take_time();
-  void count_batch_work();
+  bool has_worker() const { return runner_.tasks().has_worker(); }
+  bool can_perform() const { return runner_.present_turn().allows_batches(); }
   void adopt_version(schema::Batch::Reader batch);
   void adopt_engine(schema::Batch::Reader batch);
   const command_spec* spec_of(arguments command) const { return command.empty() ? nullptr : commands_.find(command[0]); }
@@ -276,7 +227,7 @@ private:
   void apply_to_machine(arguments command, reply result);
   [[noreturn]] void interrupt(arguments command, interruption_cause cause);
   std::string describe_exception(arguments command) const;
-  void fail_command(arguments command, reply result, size_t taken) const;
+  void reply_with_exception(arguments command, reply result, size_t taken) const;
   /// Replies to a command that does not reach the state machine.
   void refuse(reply result, const std::string& text, error_kind kind = error_kind::REFUSED) const {
     result.error(text, kind, state_.version.rules);
@@ -292,40 +243,29 @@ private:
   void query_machine(arguments command, reply result, query_mode mode) const;
 
   replicated_state state_;
+  runner& runner_;
   command_table<> commands_; // of the state machine
   bool aligns_ = state_.machine.traits().needs_aligned_arguments;
-  machine_context context_; // of the current request
-  bool fails_ = false;      // the batch is marked as failed
-  slot_failures failing_;   // in the present or next batch
-  operation_id operation_;  // the present one
-  std::shared_ptr<operation_tracker> tracker_ = std::make_shared<operation_tracker>(operation_tracker::options{});
-  std::optional<write_attempt> write_attempt_;                // for a state on disk
+  machine_context context_;                                   // of the current request
+  bool is_marked_as_failed_ = false;                          // the batch, by a restore
+  slot_failures failures_in_place_;                           // in the present or next batch
+  operation_id operation_;                                    // the present one
   std::array<operation, machine_work::max_prefetched> ahead_; // operations that were read ahead
   std::vector<arguments> prefetched_;
   std::unique_ptr<builder<schema::Reply>> spare_builder_; // for the next result to keep; may be null
   recent_replies command_replies_;
   recent_replies query_replies_;
   std::optional<unfinished_batch> batch_;
-  uint64_t counted_work_ = state_.machine.work();
-  const caf::actor_clock* clock_ = nullptr;
-  caf::actor_clock::time_point counted_until_{};
-  uint64_t batch_work_ = 0; // in this turn
-  uint64_t read_work_ = 0;  // in this turn
-  uint64_t last_batch_work_ = 0;
   uint64_t performed_ = 0;
   uint64_t skipped_ = 0;
   uint64_t reads_ = 0;
   mutable uint64_t query_seed_ = 0;
   uint64_t failed_writes_ = 0;
   slot_number replaced_slot_out_ = 1;
-  bool had_long_background_task_ = false; // in this turn
-  bool had_long_query_ = false;           // since the latest batch
-  bool has_paused_query_ = false;
   bool has_met_slow_query_ = false;
   const std::function<void(std::string_view)> warn_from_worker_ = [this](auto text) {
-    tasks_.enter_for([&] { on_warning(text); });
+    runner_.tasks().enter_for([&] { on_warning(text); });
   };
-  machine_tasks tasks_; // Comes last, because a paused task refers to the other members.
 };
 
 } // namespace synod

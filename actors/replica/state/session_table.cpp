@@ -54,12 +54,12 @@ void session_table::forget_first_result(session& state) {
   state.results.pop_front();
 }
 
-session_table::turn session_table::turn_of(uint64_t id, uint64_t cid) const {
+session_table::order session_table::order_of(uint64_t id, uint64_t cid) const {
   auto found = sessions_.find(id);
   if (found == sessions_.end())
-    return turn::unknown;
+    return order::unknown;
   auto next = found->second.next_cid;
-  return cid == next ? turn::now : cid < next ? turn::performed : turn::too_early;
+  return cid == next ? order::now : cid < next ? order::performed : order::too_early;
 }
 
 bool session_table::advance(uint64_t id, int64_t now) {

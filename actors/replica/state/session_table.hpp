@@ -31,7 +31,7 @@ public:
   static constexpr size_t result_overhead_bytes = 512; ///< counted for each kept result in addition to its size
   static constexpr size_t all_results_limit_bytes = 256u << 20;
 
-  enum class turn { now, performed, too_early, unknown };
+  enum class order { now, performed, too_early, unknown };
 
   explicit session_table(int64_t lifetime_ms, size_t all_results_limit = all_results_limit_bytes)
     : lifetime_ms_{lifetime_ms}, all_results_limit_{all_results_limit} {}
@@ -47,7 +47,7 @@ public:
   void resume_after_loss(uint64_t id, uint64_t cid, bool opens, int64_t now);
 
   /// Compares `cid` with the session's next cid, which is the only one that may be performed.
-  turn turn_of(uint64_t id, uint64_t cid) const;
+  order order_of(uint64_t id, uint64_t cid) const;
   /// Increments the session's next cid and marks the session as used. Returns false if it does not exist.
   bool advance(uint64_t id, int64_t now);
 

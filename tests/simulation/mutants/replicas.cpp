@@ -152,7 +152,7 @@ void forgets_scripts(replicated_state& state, const replica::options&) {
 
 struct measures_no_time {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
-    const_cast<execution&>(self.performed()).use_clock(stopped);
+    const_cast<runner&>(self.parts().running).use_clock(stopped);
     return content;
   }
   caf::detail::test_actor_clock stopped;
@@ -179,7 +179,8 @@ struct snapshots_within_batches {
   std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
     auto& performed = const_cast<execution&>(self.performed());
     if (auto& taken = const_cast<snapshot_store&>(self.parts().snapshots); performed.is_in_batch() && !taken.taking())
-      taken.begin(performed.begin_snapshot<state_snapshot>(self.parts().limits.snapshots.origin, 1));
+      taken.begin(performed.lend_for_saving(
+        [&](auto& state) { return std::make_unique<state_snapshot>(state, self.parts().limits.snapshots.origin, 1); }));
     return content;
   }
 };

@@ -427,6 +427,18 @@ void reads_between_slow_writes(scripted_cluster& cluster) {
   cluster.check(cluster.reply_to(read, 350ms) == "1", "the read follows the first write");
 }
 
+void export_between_slow_writes(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  for (int i = 0; i < 10; ++i) {
+    cluster.send(other, "slow-add 300");
+    cluster.wait(20ms);
+  }
+  builder<schema::AskSnapshot> request; // as for a backup
+  cluster.host(passive).ask(caf::make_message(request.finish()), [](const caf::message&) {});
+  auto& files = replica_of(cluster, passive).parts().snapshots;
+  cluster.wait_until("the export starts", 700ms, [&] { return files.is_exporting() || files.latest(); });
+}
+
 void export_among_slow_queries(scripted_cluster& cluster) {
   auto [leader, passive, other] = cluster.nodes();
   cluster.expect(leader, "grow 3000000", "3000000");
@@ -710,6 +722,8 @@ constexpr scenario all_storage_scenarios[] = {
    {.machine = with_stops}},
   {"very-slow-select", "a client waits for its query of 25 s, although the node is unready", very_slow_select, with_caller},
   {"reads-between-commits", "slow writes and their commits do not starve reads", reads_between_slow_writes, with_database},
+  {"export-between-commits", "slow writes and their commits do not keep an export from starting", export_between_slow_writes,
+   with_database},
   {"scan-among-queries", "slow queries do not starve the scan of a comparison or an export", export_among_slow_queries,
    with_database},
   {"hung-leader-memory",

@@ -28,7 +28,8 @@ struct fixture {
   }
   void perform_below(slot_number slot) { test::state_of(performed).slot_out = slot; }
 
-  execution performed{fresh()};
+  runner running;
+  execution performed{fresh(), running};
   request_table requests{performed, 1 << 20};
   proposer subject;
   pvalue_map decisions;

@@ -103,7 +103,7 @@ TEST_CASE_FIXTURE(fixture, "decisions that wait on all replicas make them busy, 
 }
 
 TEST_CASE_FIXTURE(fixture, "a replica is stalled after 10 s in one blocking call") {
-  own.is_blocked = true;
+  own.is_in_blocking_call = true;
   pass_rounds(49);
   CHECK_FALSE(subject.is_machine_stalled());
   pass_rounds(1);

@@ -14,7 +14,8 @@ namespace {
 
 struct fixture : actor_world {
   caf::actor_clock::time_point start{1h};
-  execution state{fresh()};
+  runner running;
+  execution state{fresh(), running};
   state_comparison comparison;
   probe client{*this};
   clients flow{1 << 20};

@@ -53,7 +53,8 @@ struct fixture : actor_world {
   }
 
   probe client{*this};
-  execution performed{fresh()};
+  runner running;
+  execution performed{fresh(), running};
   request_table subject{performed, 4000};
   request_table::time_point now{std::chrono::hours{1}};
 };

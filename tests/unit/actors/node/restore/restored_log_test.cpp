@@ -55,7 +55,8 @@ struct fixture {
     auto note = [&](uint64_t bytes, uint64_t total_bytes) { last_progress = {bytes, total_bytes}; };
     const surviving_failures failures{std::move(failed)};
     REQUIRE(!write_restored_log(slots, selected.pieces, {9, 1, before.slot_out, failures, before.sessions}, append, note));
-    execution replica{std::move(before)};
+    runner running;
+    execution replica{std::move(before), running};
     no_client replies;
     for (auto& pvalue : restored) {
       CHECK(pvalue->getDecidedBelow() == pvalue->getSlot());

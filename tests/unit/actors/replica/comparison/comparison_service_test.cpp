@@ -18,7 +18,8 @@ struct fixture : actor_world {
   caf::actor_clock::time_point start{1h};
   waiting_disk disk;
   test_environment host{system, &disk.files()};
-  execution state{fresh()};
+  runner running;
+  execution state{fresh(), running};
   comparison_schedule schedule{0ms, start};
   comparison_service subject{host, state, 0, "/data", schedule, {}};
 };

@@ -37,9 +37,8 @@ struct fixture : replica_fixture {
     auto stored = *frontier_files::open(disk.files(), &pages, "/data", 0);
     page = stored.page;
     service.emplace(actor(), *outside, failure_service::options{0, 4min, 1000}, std::move(stored),
-                    failure_service::other_parts{state, replicas, [this] { return is_quarantined; },
-                                                 [] { return slot_number{1}; }, [this] { ++snapshots; },
-                                                 [this] { ++resumptions; }});
+                    failure_service::other_parts{state, running, replicas, [this] { return is_quarantined; },
+                                                 [] { return slot_number{1}; }, [this] { ++snapshots; }});
     connect(rules_versions.newest);
   }
   void connect(uint16_t rules) {
@@ -52,10 +51,13 @@ struct fixture : replica_fixture {
   }
   /// Asks again after each disk job.
   bool admits(message<schema::Pvalue> decided = {}) {
-    for (auto before = resumptions - 1; std::exchange(before, resumptions) != resumptions; run())
-      if (service->admit(decided ? decided : next_batch(), now))
-        return true;
-    return false;
+    while (!service->admit(decided ? decided : next_batch(), now)) {
+      auto was_writing = service->is_writing();
+      run();
+      if (!was_writing || service->is_writing())
+        return false;
+    }
+    return true;
   }
   void perform() {
     state.perform(next_batch(), unwanted);
@@ -80,18 +82,19 @@ struct fixture : replica_fixture {
   retry_gate::turn take_turn() { return outside->retries().try_close(now, false, {}); }
   bool is_gate_open() { return take_turn() != nullptr; }
   bool may_fail() {
-    const_cast<operation_tracker&>(state.tracker()).begin({state.slot_out()});
-    return state.tracker().may_fail();
+    running.tracker_of_task().begin({state.slot_out()});
+    return running.tracker().may_fail();
   }
 
   caf::actor_clock::time_point now{1h};
   no_client unwanted;
-  execution state{fresh()};
+  runner running;
+  execution state{fresh(), running};
   peers<replica_actor> replicas{1 << 20};
   simulation::simulated_pages pages{0};
   std::weak_ptr<operation_page> page;
   bool is_quarantined = false;
-  int resumptions = 0, snapshots = 0;
+  int snapshots = 0;
   std::optional<failure_service> service;
 };
 
@@ -125,6 +128,9 @@ TEST_CASE_FIXTURE(fixture, "a full disk delays a batch until the note is removed
   disk.finish_one(disk::lane::background);
   run();
   CHECK_FALSE(admits());
+  CHECK(disk.count(disk::lane::background) == 0); // The replica asks after each message, and must not spin on the disk.
+  service->on_tick();
+  CHECK_FALSE(admits());
   CHECK((outside->ended.empty() && disk.count(disk::lane::background) == 1));
 }
 
@@ -145,9 +151,7 @@ TEST_CASE_FIXTURE(fixture, "an abstention is reported only when it is durable, a
   CHECK_FALSE(admits());
   CHECK(sent() == std::vector{stage::WILLING});
   disk.waits = true;
-  auto before = resumptions;
   receive(1, risky, stage::ABSTAINED);
-  CHECK(resumptions == before + 1);
   CHECK_FALSE(admits());
   CHECK(sent().empty());
   disk.waits = false;
@@ -245,7 +249,7 @@ TEST_CASE_FIXTURE(fixture, "only a clean stop with a durable note removes the pa
   }
   service->stop(is_clean);
   CHECK((pages.find(1) == nullptr) == (is_clean && is_stored));
-  CHECK(state.tracker().is_frozen() == is_clean);
+  CHECK(running.tracker().is_frozen() == is_clean);
 }
 
 TEST_CASE_FIXTURE(fixture, "the replicas of a process repeat the operations of a crash one at a time") {
@@ -358,13 +362,14 @@ struct overdue_fixture : fixture {
     state_of(state).machine = std::make_unique<endless_database>();
     state_of(state).sessions.open(1, session, false, 0);
     start_with(suspected);
-    state.use_clock(system.clock());
-    state.use_worker(std::make_unique<fiber_worker>(false), {});
+    running.use_clock(system.clock());
+    running.use_worker(std::make_unique<fiber_worker>(false), {});
     REQUIRE(admits());
     perform();
   }
   void continue_write() {
-    state.begin_turn();
+    running.on_worker_entered();
+    running.begin_turn();
     perform();
   }
 };

@@ -54,14 +54,15 @@ struct fixture : actor_world {
   }
   using texts = std::vector<std::string>;
 
-  execution state{fresh()};
+  runner running;
+  execution state{fresh(), running};
   state_comparison comparison;
   probe client{*this}, other{*this};
   clients flow{1000};
   client_outbox outbox{system.clock(), flow};
   read_rounds rounds{state.members(), 1 << 20};
   std::array<std::function<void()>, 2> finish; // by thread
-  parallel_queries subject{{state, rounds, outbox, comparison}};
+  parallel_queries subject{{state, running, rounds, outbox, comparison}};
 };
 
 TEST_CASE_FIXTURE(fixture, "each thread runs one slow query, and the oldest one starts first") {

@@ -16,19 +16,20 @@ namespace {
 struct fixture : actor_world {
   caf::actor_clock::time_point start{1h};
   test_environment host{system};
-  execution state{fresh()};
+  runner running;
+  execution state{fresh(), running};
   state_comparison comparison;
   probe client{*this};
   clients flow{1 << 20};
   client_outbox outbox{system.clock(), flow};
   read_rounds rounds{state.members(), 1 << 20};
-  read_service subject{host, rounds, state, comparison, outbox};
+  read_service subject{host, rounds, state, running, comparison, outbox};
 };
 
 } // namespace
 
 TEST_CASE_FIXTURE(fixture, "a query reaches the outbox only after a quorum has answered its round") {
-  REQUIRE(subject.on_query(query_of(1, {{"DBSIZE"}}), client.ptr()));
+  subject.on_query(query_of(1, {{"DBSIZE"}}), client.ptr());
   auto [request, acceptors] = subject.next_round({0, 1}, start);
   for (auto acceptor : acceptors) {
     CHECK(outbox.entries().empty());

@@ -18,7 +18,8 @@ struct fixture : actor_world {
   caf::actor_clock::time_point start{1h};
   waiting_disk disk;
   test_environment host{system, &disk.files()};
-  execution state{fresh()};
+  runner running;
+  execution state{fresh(), running};
   state_comparison comparison;
   snapshot_store local{disk.files(), {"/data", {}, 4096}, {}, 1};
   snapshot_receiver receiver{disk.files(), {"/data", {}, 1 << 20}};

@@ -26,7 +26,8 @@ struct fixture : actor_world {
     REQUIRE(found);
     subject = std::make_unique<snapshot_store>(*files, snapshot_store::options{"/s", origin, 1000}, *found, 1);
     test_environment host{system, files.get()};
-    execution performed{fresh()};
+    runner running;
+    execution performed{fresh(), running};
     state_loader loader{host, *subject, performed, {origin, [] { return fresh(); }, is_alone}};
     auto step = loader.start(found->problems, now);
     while (step == state_loader::outcome::continues) {

@@ -18,10 +18,11 @@ struct fixture : actor_world {
   caf::actor_clock::time_point start{1h};
   waiting_disk disk;
   test_environment host{system, &disk.files()};
-  execution state{fresh()};
+  runner running;
+  execution state{fresh(), running};
   state_comparison comparison;
   snapshot_store local{disk.files(), {"/data", {}, 4096}, {}, 1};
-  background_tasks background{state, std::nullopt, 0};
+  background_tasks background{state, running, std::nullopt, 0};
   snapshot_taker subject{host, local, background, state, comparison, 0, {}};
 };
 

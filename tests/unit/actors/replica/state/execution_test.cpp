@@ -40,13 +40,13 @@ struct answered : reply_sink<query_format> {
 };
 
 struct fixture {
-  explicit fixture(replicated_state initial = fresh()) : subject{std::move(initial)} {}
+  explicit fixture(replicated_state initial = fresh()) : subject{std::move(initial), running} {}
 
   std::vector<outcome> perform(std::vector<message<schema::Request>> requests, int64_t time = 0,
                                uint16_t rules = rules_versions.newest) {
     auto decided = pvalue_of({1, 0, 1}, subject.slot_out(), std::move(requests), time, 1, rules);
     while (true) {
-      subject.begin_turn();
+      running.begin_turn();
       if (auto all = subject.perform(decided, client); !subject.is_in_batch())
         return all;
     }
@@ -59,6 +59,7 @@ struct fixture {
     return all;
   }
 
+  runner running;
   execution subject;
   client_replies client;
 };
@@ -378,17 +379,17 @@ TEST_CASE_FIXTURE(fixture, "a batch of expensive commands takes several turns, i
     CHECK(subject.perform(decided, client).empty());
     CHECK(texts().size() == answered_commands);
     CHECK(subject.slot_out() == 2);
-    CHECK_FALSE(subject.can_perform());
-    subject.begin_turn();
+    CHECK_FALSE(running.present_turn().allows_batches());
+    running.begin_turn();
     CHECK_FALSE(subject.can_read());
   }
   CHECK(subject.perform(decided, client)
         == outcomes{{kind::performed, first_session, 5}, {kind::opened, 2 * max_requests + 1, 6}});
   CHECK(texts() == std::vector<std::string>{"8000001", "1", "8000001", "1"});
   CHECK(subject.commands_skipped() == 0);
-  CHECK(subject.last_batch_work() > 16'000'000);
+  CHECK(running.batch_work() > 16'000'000);
   CHECK(subject.can_read());
-  CHECK_FALSE(subject.can_perform()); // Reads get their moment.
+  CHECK_FALSE(running.present_turn().allows_batches()); // Reads get their moment.
 }
 
 TEST_CASE_FIXTURE(fixture, "an oversized reply to a read becomes an error and does not affect other replies") {
@@ -400,7 +401,7 @@ TEST_CASE_FIXTURE(fixture, "an oversized reply to a read becomes an error and do
     return command;
   };
   auto request = query_of(1, {{"STRLEN", "k"}, mget(8), mget(9), mget(200'000), {"STRLEN", "k"}});
-  for (unsigned next = 0; next < 5; subject.begin_turn())
+  for (unsigned next = 0; next < 5; running.begin_turn())
     next = subject.answer(*request, next, sink);
   std::vector<schema::Reply::Reader> replies;
   for (auto& part : sink.parts)
@@ -458,7 +459,8 @@ TEST_CASE("every command is prefetched before it is applied, in groups of bounde
   auto owned = std::make_unique<prefetching_machine>();
   auto& machine = *owned;
   state.machine = std::move(owned);
-  execution subject{std::move(state)};
+  runner running;
+  execution subject{std::move(state), running};
   client_replies client;
   operation_writer operations;
   for (int i = 0; i < 40; ++i) {
