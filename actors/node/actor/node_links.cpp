@@ -380,9 +380,8 @@ std::optional<std::string> node_links::examine(schema::Hello::Reader hello, cons
   if (links_.is_second_process(hello))
     return second_process_error(hello.getNode().cStr());
   if (auto missing = hello_.missing_start(hello)) {
-    if (!hello_.sender_of(hello)) // The sender may have joined a cluster of clones.
-      return fmt::format("node '{}' is not a member here, and has worked with another copy of the data directory of node '{}'",
-                         hello.getNode().cStr(), members_.self().name);
+    if (!hello_.sender_of(hello))
+      return refuse_unknown_witness(hello);
     exit_as_older_copy(hello.getNode().cStr(), from, *missing);
     return older_copy_error(members_.self().name);
   }
@@ -393,6 +392,23 @@ std::optional<std::string> node_links::examine(schema::Hello::Reader hello, cons
       return why;
   take_evidence(hello);
   return std::nullopt;
+}
+
+/// The sender has worked with another copy of this node's directory, but is no member here. It may have joined a cluster of
+/// clones, so this directory gets no mark. But a copy from before the cluster has grown is its own majority, and no member can
+/// refute it. Such a node exits if its own file lists the sender. Returns the reason to refuse the sender.
+std::string node_links::refuse_unknown_witness(schema::Hello::Reader hello) {
+  auto text = fmt::format("node '{}' is not a member here, and has worked with another copy of the data directory of node '{}'",
+                          hello.getNode().cStr(), members_.self().name);
+  auto* listed = options_.file->find(hello.getNode().cStr());
+  auto is_listed = listed && to_string(listed->address) == to_string(address_of(hello));
+  if (is_listed && members_.known().all().latest().quorum().satisfied_by({options_.self}))
+    options_.refuse_directory(
+      fmt::format("{}, so {} may be an older copy, and would serve as a second cluster. If this directory "
+                  "is the latest, remove that node from the list of nodes",
+                  text, options_.directory.string()),
+      false);
+  return text;
 }
 
 /// Only this process knows whether the copy has taken part. If so, it notifies its peers before it exits, for their status.

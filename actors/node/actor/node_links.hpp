@@ -96,6 +96,7 @@ private:
   std::optional<std::string> check_address(schema::Hello::Reader hello) const;
   std::optional<std::string> check(schema::Hello::Reader hello) const;
   std::optional<std::string> examine(schema::Hello::Reader hello, const handle& from);
+  std::string refuse_unknown_witness(schema::Hello::Reader hello);
   void exit_as_older_copy(const std::string& witness, const handle& from, directory_history::start missing);
   void take_evidence(schema::Hello::Reader hello);
   void store_identities(std::function<void()> then);
