@@ -1,8 +1,8 @@
 #include "synod/apps/control/backup.hpp"
 
+#include "synod/actors/node/admin/status_request.hpp"
 #include "synod/apps/control/each_group.hpp"
 #include "synod/apps/control/group_paths.hpp"
-#include "synod/apps/control/status_request.hpp"
 #include "synod/apps/control/table.hpp"
 
 #include "synod/actors/node/admin/snapshot_fetch.hpp"

@@ -1,10 +1,10 @@
 #include "synod/apps/control/changes.hpp"
 
+#include "synod/actors/node/admin/status_request.hpp"
 #include "synod/apps/control/each_group.hpp"
-#include "synod/apps/control/status_request.hpp"
 #include "synod/apps/control/table.hpp"
 
-#include "synod/actors/node/admin/node_connection.hpp"
+#include "synod/actors/node/admin/goals.hpp"
 #include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/members/change_requests.hpp"
@@ -42,12 +42,6 @@ int print_outcome(schema::ChangeState::Outcome outcome, const std::string& text,
   else
     std::cerr << "error: " << text << std::endl;
   return done ? exit_status::clean : exit_status::failed;
-}
-
-/// Returns whether the node's leader is active and a majority answers it.
-bool leads_with_majority(node_connection& node) {
-  node_report reported{{}, node.status(), {}};
-  return reported.leads() && !reported.leader().getLacksMajority();
 }
 
 volatile std::sig_atomic_t interrupted = 0;
@@ -151,32 +145,10 @@ int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, s
   return stop_waiting("node at " + to_string(where) + " does not answer", poller.state().getConfiguration(), missed, json);
 }
 
-bool has_roles(const node_report& report) {
-  return report.status && report.status->getStanding() == schema::Standing::RUNNING;
-}
-
-/// Returns the error for the first unreachable node that a bootstrap needs, or an empty text.
-std::string find_unreachable(const std::vector<node_report>& reports) {
-  for (auto& report : reports)
-    if (!report.status && report.node.has_paxos_role())
-      return fmt::format("bootstrapping needs all nodes, but node {} at {} is unreachable: {}", report.node.name,
-                         to_string(report.node.address), report.problem);
-  return {};
-}
-
-/// Permits the bootstrap if all nodes answer. Returns what is missing.
-std::string permit_bootstrap(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
-  if (auto unreachable = find_unreachable(reports); !unreachable.empty())
-    return unreachable;
-  builder<schema::Change> built;
-  built->setBootstrap();
-  auto permission = built.finish();
-  std::string missing = "the bootstrap node does not answer";
-  for (auto& report : reports)
-    if (auto state = node_connection{self, file, report.node.address}.ask(permission);
-        state && report.node.name == file.bootstrap_node().name)
-      missing = fmt::format("node {} is {}", report.node.name, state->getText().cStr());
-  return missing;
+int print_result(const goal_result& result, bool json) {
+  using outcome = schema::ChangeState::Outcome;
+  auto is_done = result.what == goal_result::reached || result.what == goal_result::unnecessary;
+  return print_outcome(is_done ? outcome::DONE : outcome::REFUSED, result.text, json);
 }
 
 } // namespace
@@ -186,47 +158,11 @@ bool was_interrupted() {
 }
 
 int init_cluster(const cluster& file, seconds patience, bool json) {
-  using outcome = schema::ChangeState::Outcome;
-  system_config settings;
-  caf::actor_system system{settings};
-  caf::scoped_actor self{system};
-  auto started = clock::now();
-  auto has_permitted = false;
-  for (std::string shown;; self->receive([] {}, caf::after(change_poll_interval) >> [] {})) {
-    auto reports = ask_nodes(file, {});
-    std::erase_if(reports, [](auto& report) { return !report.node.has_paxos_role(); });
-    auto is_late = clock::now() - started >= patience;
-    auto wait_for = [&](const std::string& missing) {
-      if (!is_late && clock::now() - started >= quiet_time && std::exchange(shown, missing) != missing)
-        std::cerr << fmt::format("waiting up to {} s: {}", patience.count(), missing) << std::endl;
-      return missing;
-    };
-    if (auto member = std::ranges::find_if(reports, has_roles); member != reports.end()) {
-      auto reads = [](auto& report) { return has_roles(report) && report.status->getHealth().getNoReads().size() == 0; };
-      auto writes = [](auto& report) { return has_roles(report) && report.status->getHealth().getNoWrites().size() == 0; };
-      if (has_permitted ? std::ranges::all_of(reports, writes) : std::ranges::any_of(reports, reads))
-        return print_outcome(
-          outcome::DONE, "cluster '" + file.name + (has_permitted ? "' is bootstrapped" : "' exists; nothing was changed"), json);
-      auto unready = std::ranges::find_if_not(reports, writes);
-      auto& name = (unready == reports.end() ? member : unready)->node.name;
-      auto missing = wait_for("the cluster exists, but node " + name
-                              + " or others do not serve yet; if that lasts, see their logs and synod-ctl status");
-      if (is_late)
-        return print_outcome(outcome::WAITS, missing, json);
-      continue;
-    }
-    for (auto& report : reports)
-      if (report.cluster_id != 0)
-        return print_outcome(outcome::REFUSED,
-                             "node " + report.node.name
-                               + " has belonged to a cluster, so init would start a second one; "
-                                 "delete nothing, and see synod-ctl status",
-                             json);
-    auto missing = wait_for(permit_bootstrap(self, file, reports));
-    has_permitted |= all_reached(reports);
-    if (is_late)
-      return print_outcome(outcome::WAITS, missing, json);
-  }
+  auto show = [patience, started = clock::now(), shown = std::string{}](const std::string& missing) mutable {
+    if (clock::now() - started >= quiet_time && std::exchange(shown, missing) != missing)
+      std::cerr << fmt::format("waiting up to {} s: {}", patience.count(), missing) << std::endl;
+  };
+  return print_result(bootstrap(file, {patience, show}), json);
 }
 
 std::optional<std::string> describe_lost_groups(const std::vector<std::vector<node_report>>& groups) {
@@ -308,28 +244,11 @@ int move_leader(const cluster& file, const std::string& to, bool json) {
   if (!found.front().status)
     return print_outcome(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + found.front().problem, json);
   node_connection node{self, file, found.front().node.address};
-  auto started = clock::now();
-  std::string waits_for = "it needs heartbeats from the active leader and replies from a majority of acceptors";
-  while (!node.problem() && !leads_with_majority(node)) {
-    if (clock::now() - started > leader_limit)
-      return print_outcome(schema::ChangeState::Outcome::REFUSED,
-                           fmt::format("the leader of node {} did not become active: {}", to, waits_for), json);
-    builder<schema::Change> what;
-    what->setMoveLeader();
-    auto state = node.ask(what.finish());
-    if (state && state->getOutcome() == schema::ChangeState::Outcome::REFUSED)
-      return print_outcome(state->getOutcome(), state->getText().cStr(), json);
-    if (state && state->getOutcome() == schema::ChangeState::Outcome::WAITS)
-      waits_for = state->getText().cStr();
-    self->receive([] {}, caf::after(change_poll_interval) >> [] {});
-  }
-  if (node.problem())
-    return print_outcome(schema::ChangeState::Outcome::REFUSED, "node " + to + ": " + synod::text_of(node.problem()), json);
-  auto text = "node " + to + " leads";
-  if (auto& preferred = file.preferred_leader(); !preferred.empty() && preferred != to)
-    text += fmt::format("; the preferred node {} will lead again within {} minutes, if all members are healthy", preferred,
-                        timing::preference_pause.count());
-  return print_outcome(schema::ChangeState::Outcome::DONE, text, json);
+  auto result = take_leadership(node, to, {leader_limit});
+  if (auto& preferred = file.preferred_leader(); result.what == goal_result::reached && !preferred.empty() && preferred != to)
+    result.text += fmt::format("; the preferred node {} will lead again within {} minutes, if all members are healthy", preferred,
+                               timing::preference_pause.count());
+  return print_result(result, json);
 }
 
 } // namespace synod::ctl

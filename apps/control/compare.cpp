@@ -1,6 +1,6 @@
 #include "synod/apps/control/compare.hpp"
 
-#include "synod/apps/control/status_request.hpp"
+#include "synod/actors/node/admin/status_request.hpp"
 #include "synod/apps/control/table.hpp"
 
 #include "synod/actors/node/admin/node_connection.hpp"

@@ -1,7 +1,7 @@
 // synod-ctl explain.
 #pragma once
 
-#include "synod/apps/control/status_request.hpp"
+#include "synod/actors/node/admin/status_request.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 

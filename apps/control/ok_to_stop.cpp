@@ -1,7 +1,7 @@
 #include "synod/apps/control/ok_to_stop.hpp"
 
+#include "synod/actors/node/admin/status_request.hpp"
 #include "synod/apps/control/each_group.hpp"
-#include "synod/apps/control/status_request.hpp"
 #include "synod/apps/control/table.hpp"
 
 #include "synod/actors/node/command_line/command_line.hpp"

@@ -1,5 +1,6 @@
 #include "synod/apps/control/run_control.hpp"
 
+#include "synod/actors/node/admin/status_request.hpp"
 #include "synod/apps/control/backup.hpp"
 #include "synod/apps/control/changes.hpp"
 #include "synod/apps/control/compare.hpp"
@@ -10,7 +11,6 @@
 #include "synod/apps/control/restore.hpp"
 #include "synod/apps/control/secrets.hpp"
 #include "synod/apps/control/status.hpp"
-#include "synod/apps/control/status_request.hpp"
 #include "synod/apps/control/table.hpp"
 #include "synod/apps/store/import/import.hpp"
 

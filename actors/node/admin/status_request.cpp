@@ -1,4 +1,4 @@
-#include "synod/apps/control/status_request.hpp"
+#include "synod/actors/node/admin/status_request.hpp"
 
 #include "synod/actors/node/admin/node_connection.hpp"
 #include "synod/actors/node/links/hello_exchange.hpp"

@@ -1,0 +1,114 @@
+#include "synod/actors/node/admin/goals.hpp"
+
+#include "synod/actors/node/admin/status_request.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/transport/system_config.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <thread>
+
+namespace synod::ctl {
+
+namespace {
+
+/// Calls `attempt` until it returns another result than `late`, or until the time has passed.
+goal_result repeat(const goal_options& options, const std::function<goal_result()>& attempt) {
+  constexpr std::chrono::milliseconds pause{200};
+  for (auto start = std::chrono::steady_clock::now();; std::this_thread::sleep_for(pause)) {
+    auto result = attempt();
+    auto waited = std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - start);
+    if (result.what != goal_result::late || waited >= options.patience || options.is_cancelled())
+      return result;
+    options.on_wait(result.text);
+  }
+}
+
+/// Returns whether the node's leader is active and a majority answers it.
+bool leads_with_majority(node_connection& node) {
+  node_report reported{{}, node.status(), {}};
+  return reported.leads() && !reported.leader().getLacksMajority();
+}
+
+/// Permits the bootstrap if all nodes answer. Returns what is missing.
+std::string permit_bootstrap(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
+  if (auto unreachable = find_unreachable(reports); !unreachable.empty())
+    return unreachable;
+  builder<schema::Change> built;
+  built->setBootstrap();
+  auto permission = built.finish();
+  std::string missing = "the bootstrap node does not answer";
+  for (auto& report : reports)
+    if (auto state = node_connection{self, file, report.node.address}.ask(permission);
+        state && report.node.name == file.bootstrap_node().name)
+      missing = fmt::format("node {} is {}", report.node.name, state->getText().cStr());
+  return missing;
+}
+
+/// `member` runs its roles. After an own permission, all nodes must serve, so that the caller can rely on each of them.
+goal_result judge_existing(const cluster& file, const std::vector<node_report>& reports, const node_report& member,
+                           bool has_permitted) {
+  auto reads = [](auto& report) { return has_roles(report) && report.status->getHealth().getNoReads().size() == 0; };
+  auto writes = [](auto& report) { return has_roles(report) && report.status->getHealth().getNoWrites().size() == 0; };
+  if (has_permitted && std::ranges::all_of(reports, writes))
+    return {goal_result::reached, "cluster '" + file.name + "' is bootstrapped"};
+  if (!has_permitted && std::ranges::any_of(reports, reads))
+    return {goal_result::unnecessary, "cluster '" + file.name + "' exists; nothing was changed"};
+  auto unready = std::ranges::find_if_not(reports, writes);
+  return {goal_result::late, "the cluster exists, but node " + (unready == reports.end() ? member : *unready).node.name
+                               + " or others do not serve yet; if that lasts, see their logs and synod-ctl status"};
+}
+
+} // namespace
+
+bool has_roles(const node_report& report) {
+  return report.status && report.status->getStanding() == schema::Standing::RUNNING;
+}
+
+std::string find_unreachable(const std::vector<node_report>& reports) {
+  for (auto& report : reports)
+    if (!report.status && report.node.has_paxos_role())
+      return fmt::format("bootstrapping needs all nodes, but node {} at {} is unreachable: {}", report.node.name,
+                         to_string(report.node.address), report.problem);
+  return {};
+}
+
+goal_result bootstrap(const cluster& file, const goal_options& options) {
+  system_config settings;
+  caf::actor_system system{settings};
+  caf::scoped_actor self{system};
+  auto has_permitted = false;
+  return repeat(options, [&]() -> goal_result {
+    auto reports = ask_nodes(file, {});
+    std::erase_if(reports, [](auto& report) { return !report.node.has_paxos_role(); });
+    if (auto member = std::ranges::find_if(reports, has_roles); member != reports.end())
+      return judge_existing(file, reports, *member, has_permitted);
+    for (auto& report : reports)
+      if (report.cluster_id != 0 && (!has_permitted || report.status)) // Otherwise the node may just be starting its roles.
+        return {goal_result::refused, "node " + report.node.name
+                                        + " has belonged to a cluster, so init would start a second one; "
+                                          "delete nothing, and see synod-ctl status"};
+    has_permitted |= all_reached(reports);
+    return {goal_result::late, permit_bootstrap(self, file, reports)};
+  });
+}
+
+goal_result take_leadership(node_connection& node, const std::string& name, const goal_options& options) {
+  std::string waits_for = "it needs heartbeats from the active leader and replies from a majority of acceptors";
+  return repeat(options, [&]() -> goal_result {
+    if (!node.problem() && leads_with_majority(node))
+      return {goal_result::reached, "node " + name + " leads"};
+    builder<schema::Change> what;
+    what->setMoveLeader();
+    auto state = node.problem() ? message<schema::ChangeState>{} : node.ask(what.finish());
+    if (!state)
+      return {goal_result::unanswered, "node " + name + ": " + synod::text_of(node.problem())};
+    if (state->getOutcome() == schema::ChangeState::Outcome::REFUSED)
+      return {goal_result::refused, state->getText().cStr()};
+    if (state->getOutcome() == schema::ChangeState::Outcome::WAITS)
+      waits_for = state->getText().cStr();
+    return {goal_result::late, fmt::format("the leader of node {} did not become active: {}", name, waits_for)};
+  });
+}
+
+} // namespace synod::ctl
