@@ -4,12 +4,13 @@ project(synod VERSION 1.2.0 LANGUAGES C CXX
 include(CMakeDependentOption)
 include(GNUInstallDirs)
 
-# As a subproject, Synod builds only its libraries without the store, and enables no compiler warnings.
+# As a subproject, Synod builds only the libraries that are linked, offers no store, and enables no compiler warnings.
 option(SYNOD_STORE "Build the store for Redis applications and its servers, which need Lua and MPFR" ${PROJECT_IS_TOP_LEVEL})
 option(SYNOD_APPS "Build the executables" ${PROJECT_IS_TOP_LEVEL})
 cmake_dependent_option(SYNOD_TESTS "Build the tests and their dependencies" ${PROJECT_IS_TOP_LEVEL} SYNOD_APPS OFF)
 option(SYNOD_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
-option(SYNOD_UNITY "Compile several sources together: a whole build takes a third of the time, a small change takes longer" OFF)
+string(COMPARE NOTEQUAL "${CMAKE_SOURCE_DIR}" "${PROJECT_SOURCE_DIR}" is_subproject)
+option(SYNOD_UNITY "Compile several sources together: a whole build takes a third of the time, a small change takes longer" ${is_subproject})
 option(SYNOD_WERROR "Stop at compiler warnings" OFF)
 option(SYNOD_HARDENING "Use Debian's hardening flags" ${PROJECT_IS_TOP_LEVEL})
 option(SYNOD_FUZZERS "Build the fuzz targets; needs Clang and the address sanitizer" OFF)
@@ -63,6 +64,8 @@ file(MAKE_DIRECTORY ${SYNOD_INCLUDE}/synod)
 foreach(directory actors apps messages)
   file(CREATE_LINK ${PROJECT_SOURCE_DIR}/${directory} ${SYNOD_INCLUDE}/synod/${directory} SYMBOLIC)
 endforeach()
+
+set(SYNOD_CAF_WRAP --wrap=_ZN3caf4core24init_global_meta_objectsEv) # Refuses a later CAF; see messages/roles.cpp.
 
 add_subdirectory(messages)
 add_subdirectory(actors)

@@ -19,7 +19,7 @@ add_library(synod::messages ALIAS synod_messages)
 set_source_files_properties(${generated} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
 target_compile_features(synod_messages PUBLIC cxx_std_20)
 target_link_libraries(synod_messages PUBLIC synod::capnp synod::kj synod::xxhash synod::caf_core spdlog::spdlog Threads::Threads)
-target_link_options(synod_messages INTERFACE LINKER:--wrap=_ZN3caf4core24init_global_meta_objectsEv) # Refuses a later CAF; see roles.cpp.
+target_link_options(synod_messages INTERFACE LINKER:${SYNOD_CAF_WRAP})
 target_precompile_headers(synod_messages PRIVATE <synod/messages/precompiled.hpp>) # No absolute path, so that checkouts share the compiler cache.
 set_source_files_properties(precompiled.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON) # Compiles at the same time as the header.
 
@@ -28,6 +28,6 @@ target_sources(synod_messages PRIVATE versions.cpp)
 set_source_files_properties(versions.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_DEFINITIONS SYNOD_VERSION="${PROJECT_VERSION}")
 
 synod_sources(synod_messages precompiled.cpp ${generated} *.cpp)
-synod_headers(synod_messages . ballot.hpp batch.hpp caf_spawn.hpp caf_version.hpp configuration.hpp facts.hpp hash_key.hpp interruption.hpp
-  message.hpp operations.hpp position.hpp reserved_commands.hpp roles.hpp status.hpp varint.hpp versions.hpp)
+synod_headers(synod_messages . ballot.hpp batch.hpp caf_spawn.hpp caf_version.hpp configuration.hpp cpp_standard.hpp facts.hpp hash_key.hpp
+  interruption.hpp message.hpp operations.hpp position.hpp reserved_commands.hpp roles.hpp status.hpp varint.hpp versions.hpp)
 target_sources(synod_messages PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${generated_root} FILES ${generated_headers})

@@ -1,6 +1,8 @@
 // Your own roles. Link `synod::synod`. Includes CAF.
 #pragma once
 
+#include "synod/messages/cpp_standard.hpp"
+
 #include "synod/messages/caf_version.hpp" // First, so that its error precedes those that it explains.
 
 #include "synod/actors/library/roles/export_file.hpp"

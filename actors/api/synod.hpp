@@ -1,6 +1,8 @@
 // Typed state machines, nodes and clients. Link `synod::synod`. Includes no header of CAF.
 #pragma once
 
+#include "synod/messages/cpp_standard.hpp"
+
 #if defined(CAF_VERSION) && CAF_VERSION != 1706
 #error "This source includes another version of CAF than 0.17.6. Synod needs that one, and a program cannot contain two."
 #endif

@@ -1,4 +1,9 @@
 # synod-ctl is a library, so that users can build it with their own roles and state machines.
+if(NOT TARGET synod::hiredis AND NOT SYNOD_APPS AND NOT SYNOD_INSTALL)
+  message(STATUS "skipping synod::control: hiredis is missing (Debian: libhiredis-dev)")
+  return()
+endif()
+synod_import(synod::hiredis hiredis hiredis/hiredis.h) # Reports its absence.
 synod_library(control)
 target_link_libraries(synod_control PRIVATE synod::hiredis $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 synod_sources(synod_control COLD *.cpp)

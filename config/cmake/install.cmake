@@ -29,6 +29,10 @@ install(EXPORT synod NAMESPACE synod:: FILE synod-targets.cmake DESTINATION ${pa
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/synod-config-version.cmake COMPATIBILITY SameMajorVersion)
 install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cmake ${PROJECT_BINARY_DIR}/synod-config-version.cmake
   DESTINATION ${package_directory})
+file(RELATIVE_PATH prefix_from_pkgconfig ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
+cmake_path(GET SYNOD_caf_core_LIBRARY PARENT_PATH caf_directory)
+configure_file(config/cmake/synod.pc.in synod.pc @ONLY)
+install(FILES ${PROJECT_BINARY_DIR}/synod.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
 if(SYNOD_APPS)
   set(counter-dev_is "a whole cluster of a replicated counter in one process")

@@ -6,6 +6,7 @@ find_package(synod REQUIRED)
 
 add_library(bank STATIC auditor.cpp bank.cpp offices.cpp payer.cpp)
 target_link_libraries(bank PUBLIC synod::gateway)
+target_precompile_headers(bank PRIVATE <synod/role.hpp>) # A role's compile time is mostly that of CAF's headers.
 add_library(bank-main OBJECT main.cpp)
 target_link_libraries(bank-main PUBLIC bank synod::control synod::web_ui)
 foreach(program bank-node bank-dev bank-ctl)

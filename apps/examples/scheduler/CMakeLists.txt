@@ -6,6 +6,7 @@ find_package(synod REQUIRED)
 
 add_library(jobs STATIC clocks.cpp exporter.cpp scheduler.cpp)
 target_link_libraries(jobs PUBLIC synod::gateway)
+target_precompile_headers(jobs PRIVATE <synod/role.hpp>) # A role's compile time is mostly that of CAF's headers.
 
 add_executable(scheduler main.cpp)
 target_link_libraries(scheduler PRIVATE jobs)

@@ -4,10 +4,17 @@ cmake_minimum_required(VERSION 3.25)
 project(tally LANGUAGES C CXX)
 find_package(synod REQUIRED)
 
+# A role's compile time is mostly that of CAF's headers, so all programs share one precompiled copy.
+file(CONFIGURE OUTPUT empty.cpp CONTENT "")
+add_library(headers OBJECT empty.cpp)
+target_link_libraries(headers PRIVATE synod::simulation)
+target_precompile_headers(headers PRIVATE <synod/role.hpp>)
+
 function(add_program name run)
   add_executable(${name} tally.cpp)
   target_compile_definitions(${name} PRIVATE RUN=${run})
   target_link_libraries(${name} PRIVATE synod::gateway synod::simulation synod::store)
+  target_precompile_headers(${name} REUSE_FROM headers)
 endfunction()
 
 add_program(tally-node run_node)
