@@ -28,7 +28,7 @@ synod_public_headers(synod role state_machine synod)
 synod_headers(synod client client.hpp client_session.hpp operation_buffer.hpp replica_latencies.hpp replica_selector.hpp
   reply_stopwatch.hpp write_window.hpp)
 synod_headers(synod library byte_map.hpp call_backend.hpp capnp_messages.hpp command_encoding.hpp encoded_types.hpp encoding.hpp
-  errors.hpp future.hpp machine.hpp map.hpp ordered_keys.hpp result_encoding.hpp subscription.hpp tenure.hpp type_checks.hpp
+  errors.hpp future.hpp local_result.hpp machine.hpp map.hpp ordered_keys.hpp result_encoding.hpp subscription.hpp tenure.hpp type_checks.hpp
   type_facts.hpp typed_client.hpp)
 synod_headers(synod library/embedding backup_files.hpp connect.hpp group_clients.hpp local_cluster.hpp local_groups.hpp node.hpp
   node_groups.hpp run.hpp storage_files.hpp)

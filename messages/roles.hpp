@@ -15,6 +15,7 @@
 
 #include <caf/all.hpp>
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <optional>
@@ -104,6 +105,18 @@ struct send_blocked {
   slot_number slot = 0;
 };
 
+/// A client to the replica of its node: answer my queries from your present state, and send me `local_proof`. Never serialized.
+struct read_locally {};
+
+/// Replica to the client that reads locally, after each change. Never serialized.
+struct local_proof {
+  /// The state has every write that was acknowledged before this time of `environment::boot_clock`, and so have all later states.
+  std::chrono::nanoseconds time{0};
+  const char* refusal = nullptr; ///< if set, why the replica answers no local read; a literal
+
+  bool operator==(const local_proof&) const = default;
+};
+
 /// From a disk to the role that submitted work to it (actors/role/disk.hpp): the work is done, or has failed. The role calls
 /// `then` with the failure. Stays in the process.
 struct io_completed {
@@ -120,6 +133,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::preempted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::slot_in_doubt)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::decided)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::send_blocked)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::read_locally)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::local_proof)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(synod::io_completed)
 
 // CAF sends the names of types as spelled below, so renaming one changes the protocol. The ids exist only at compile time, and
@@ -275,6 +290,7 @@ using replica_actor =
                      caf::reacts_to<message<schema::Query>>,                           // from a client: read-only
                      caf::reacts_to<message<schema::Awaiting>>,                        // from a client
                      caf::reacts_to<message<schema::Probe>>,                           // from a node
+                     caf::reacts_to<read_locally>,                                     // from a client of its node
                      caf::reacts_to<message<schema::Alive>>,                           // from a gateway, or through its replica
                      caf::reacts_to<message<schema::Health>>,                          // from its node, in each round
                      caf::reacts_to<message<schema::Subscribe>>,                       // from a client
@@ -326,6 +342,7 @@ using session_actor =
                      caf::reacts_to<message<schema::CommandReplies>>, // from a replica
                      caf::reacts_to<message<schema::QueryReplies>>,   // from a replica
                      caf::reacts_to<message<schema::Busy>>,           // from a replica
+                     caf::reacts_to<local_proof>,                     // from the local replica, after `read_locally`
                      caf::reacts_to<wake_atom>,                       // for timeouts, and for a derived class
                      caf::reacts_to<tick_atom>>;
 

@@ -75,7 +75,7 @@ client::behavior_type client::make_behavior() {
   set_error_handler([](caf::error&) {}); // A replica could not handle a message. The timeout then selects another one.
   set_exit_handler(
     [this](caf::exit_msg& exit_message) { quit(exit_message.reason); }); // Also if the linked actor exits normally.
-  delayed_send(this, client_tick_interval, tick_atom_v);
+  schedule_tick();
   return {
     [this](const peer& change) { on_peer(change); },
     [this](status_atom) { return status(); },
@@ -89,6 +89,7 @@ client::behavior_type client::make_behavior() {
     [this](const message<schema::CommandReplies>& replies) { on_command_replies(replies); },
     [this](const message<schema::QueryReplies>& replies) { on_query_replies(replies); },
     [this](const message<schema::Busy>& report) { on_busy(*report); },
+    [this](const local_proof& proof) { on_local_proof(proof); },
     [this](wake_atom) { on_wake(); },
     [this](tick_atom) { on_tick(); },
   };
@@ -425,8 +426,12 @@ void client::check_replica() {
   }
 }
 
-void client::on_tick() {
+void client::schedule_tick() {
   delayed_send(this, client_tick_interval, tick_atom_v);
+}
+
+void client::on_tick() {
+  schedule_tick();
   replicas_.send_acks(*this);
   request_health();
   check_replica();

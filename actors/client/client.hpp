@@ -97,6 +97,13 @@ protected:
   /// See `client_session::withdraw`.
   std::vector<uint64_t> withdraw(const std::vector<uint64_t>& numbers);
   virtual void on_peer(const peer& change);
+  node_id local_node() const { return options_.local_node; }
+  /// Call it before the first `on_peer`.
+  void set_local_node(node_id own) { replicas_ = replica_selector{options_.local_node = own}; }
+  /// Only a client that has sent `read_locally` gets this message.
+  virtual void on_local_proof(const local_proof&) {}
+  /// Sets the timer for the next periodic work.
+  virtual void schedule_tick();
 
   // recipient
   void deliver(ticket origin, schema::Reply::Reader reply) override;

@@ -16,14 +16,20 @@ using steady_time = std::chrono::steady_clock::time_point;
 constexpr size_t word_overhead_bytes = 32; // Also keeps the words of a call below `operation::max_texts`.
 constexpr size_t max_spare_calls = 4096;   // The memory for more calls is freed after a burst.
 
+client::options options_of_client(const cluster& config, node_id local_node) {
+  return {
+    local_node,
+    {.replica_timeout = config.times().client_patience(), .lifetime = config.options_of("replica").duration("session-lifetime")}};
+}
+
 } // namespace
 
 /// The client actor of a queue.
 class call_queue::caller : public client {
 public:
   caller(caf::actor_config& config, environment_ptr environment, options opts, std::shared_ptr<call_queue> queue,
-         caf::actor of_elections)
-    : client{config, std::move(environment), opts}, queue_{std::move(queue)}, of_elections_{std::move(of_elections)} {}
+         std::vector<caf::actor> others)
+    : client{config, std::move(environment), opts}, queue_{std::move(queue)}, others_{std::move(others)} {}
 
   const char* name() const override { return "client callback"; }
 
@@ -39,8 +45,9 @@ public:
   }
 
   void on_exit() override {
-    caf::anon_send_exit(std::exchange(of_elections_, nullptr), caf::exit_reason::user_shutdown);
-    for (auto& [wanted, call] : queue_->take(true))
+    for (auto& other : std::exchange(others_, {}))
+      caf::anon_send_exit(other, caf::exit_reason::user_shutdown);
+    for (auto& [wanted, call] : queue_->detach(this))
       complete(call, [this, &state = *call.state] { state.fail(queue_->stop_error()); });
     client::on_exit(); // Fails the reads and writes.
     for (auto& [number, call] : std::exchange(subscribing_, {}))
@@ -48,14 +55,36 @@ public:
     queue_ = nullptr;
   }
 
-private:
+protected:
   void on_peer(const peer& change) override {
-    caf::anon_send(of_elections_, change);
-    client::on_peer(change);
+    // A waiting node may get another id when it enters its cluster. The node announces its own roles first.
+    if (!std::exchange(has_peers_, true) && local_node() != 0)
+      set_local_node(change.node);
+    for (auto& other : others_)
+      caf::anon_send(other, change);
+    if (adopt(change))
+      client::on_peer(change);
+  }
+  /// Prepares the use of a role. Returns false if the client must not know it.
+  virtual bool adopt(const peer&) { return true; }
+
+  void on_wake() override { start_all(queue_->take(std::move(spare_))); }
+
+  /// Returns why a command must not be sent, or null.
+  virtual const char* admit(pending_call&) { return nullptr; }
+  virtual reply_value result_of(const pending_call&, schema::Reply::Reader reply) const { return value_of(reply); }
+
+  /// Fails all reads and unsent writes.
+  void refuse_running(const char* why) {
+    std::vector<uint64_t> all;
+    running_.for_each([&](uint64_t number, const pending_call&) { all.push_back(number); });
+    for (auto number : withdraw(all))
+      if (auto found = running_.take(number))
+        refuse(*found, why);
+    flush();
   }
 
-  void on_wake() override { start_all(queue_->take(false, std::move(spare_))); }
-
+private:
   void start_all(std::vector<queued_call> calls) {
     auto now = clock().now();
     for (auto& [wanted, call] : calls)
@@ -72,11 +101,17 @@ private:
   void start_command(std::vector<std::string> words, pending_call&& call, steady_time now) {
     if (has_expired(call, now) || !call.state->claim())
       return complete(call, [&] { call.state->fail(expiry_error(call, true)); });
+    if (auto* refusal = admit(call))
+      return refuse(call, refusal);
     auto number = submit(words, !call.is_write, now);
     if (!number)
-      return complete(call, [&] { call.state->fail(std::make_exception_ptr(not_performed{"too many calls are in flight"})); });
+      return refuse(call, "too many calls are in flight");
     expire_at(next_check(call, now));
     running_.push(*number, std::move(call));
+  }
+
+  void refuse(const pending_call& call, const char* why) {
+    complete(call, [&] { call.state->fail(std::make_exception_ptr(not_performed{why})); });
   }
 
   void start_subscribe(const call_request& wanted, pending_call call) {
@@ -95,7 +130,7 @@ private:
 
   void deliver(ticket origin, schema::Reply::Reader reply) override {
     if (auto found = running_.take(origin.connection))
-      complete(*found, [&] { found->state->succeed(value_of(reply)); });
+      complete(*found, [&] { found->state->succeed(result_of(*found, reply)); });
     quit_if_drained();
   }
 
@@ -129,6 +164,9 @@ private:
       return std::make_exception_ptr(outcome_unknown{"the tenure has ended; the command may still be performed"});
     if (is_withdrawn && call.is_write)
       return std::make_exception_ptr(not_performed{call.state->error_prefix() + unsent_timeout_text});
+    if (!call.is_write)
+      return std::make_exception_ptr(outcome_unknown{
+        call.state->error_prefix() + "the call has timed out, because the replica is busy or no majority answers"});
     return exception_of(caf::sec::request_timeout, call.state->error_prefix());
   }
 
@@ -159,7 +197,7 @@ private:
 
   void drain() {
     drained_at_ = clock().now() + drain_time;
-    start_all(queue_->take(true));
+    start_all(queue_->detach(this));
     expire_at(drained_at_);
     quit_if_drained();
   }
@@ -170,18 +208,73 @@ private:
   }
 
   std::shared_ptr<call_queue> queue_;
-  caf::actor of_elections_;              // may be null
+  std::vector<caf::actor> others_;       // further callers of the node, which get its peers and stop with this one
   numbered_queue<pending_call> running_; // by the number of the ticket
   std::map<uint64_t, pending_call> subscribing_;
   std::vector<queued_call> spare_; // empty
   uint64_t subscribes_ = 0;
+  bool has_peers_ = false;
   steady_time drained_at_ = steady_time::max(); // the end of the wait, once a stop was requested
 };
 
+/// The client actor for local reads. It has its own limits and flow control, so that no read waits for one that needs a majority.
+class call_queue::local_caller : public caller {
+public:
+  local_caller(caf::actor_config& config, const environment_ptr& environment, options opts, std::shared_ptr<call_queue> queue,
+               std::vector<caf::actor> others)
+    : caller{config, environment, opts, std::move(queue), std::move(others)}, host_{*environment} {}
+
+private:
+  static constexpr local_proof no_replica{.refusal = "this node has no replica, or waits for its cluster"};
+
+  bool adopt(const peer& change) override {
+    auto replica = change.as<replica_actor>();
+    if (!replica || replica->node != local_node())
+      return false;
+    on_local_proof(no_replica);
+    if (replica->handle)
+      send(replica->handle, read_locally{});
+    return true;
+  }
+
+  void on_local_proof(const local_proof& proof) override {
+    proof_ = proof;
+    if (proof.refusal)
+      refuse_running(proof.refusal);
+  }
+
+  void on_wake() override {
+    if (!std::exchange(is_used_, true))
+      schedule_tick();
+    caller::on_wake();
+  }
+
+  /// Most programs never read locally, and need no timer.
+  void schedule_tick() override {
+    if (is_used_)
+      caller::schedule_tick();
+  }
+
+  /// A proof that arrives later may concern a later state than the one that answers this read.
+  const char* admit(pending_call& call) override {
+    call.proven_time = proof_.time;
+    return proof_.refusal;
+  }
+
+  reply_value result_of(const pending_call& call, schema::Reply::Reader reply) const override {
+    reply_value both{.type = reply_value::kind::array, .elements = std::vector<reply_value>(2)};
+    both.elements[0] = value_of(reply);
+    both.elements[1].integer = std::chrono::ceil<std::chrono::milliseconds>(host_.boot_clock() - call.proven_time).count();
+    return both;
+  }
+
+  environment& host_; // The base class keeps it alive.
+  local_proof proof_ = no_replica;
+  bool is_used_ = false;
+};
+
 caf::actor call_queue::attach(const environment_ptr& environment, const cluster& config, node_id local_node) {
-  client::options options{
-    local_node,
-    {.replica_timeout = config.times().client_patience(), .lifetime = config.options_of("replica").duration("session-lifetime")}};
+  auto options = options_of_client(config, local_node);
   auto of_elections = options;
   of_elections.session.replica_timeout = std::chrono::milliseconds{250};
   of_elections.session.max_busy_time = {}; // A faster replica may confirm a renewal in time.
@@ -191,11 +284,28 @@ caf::actor call_queue::attach(const environment_ptr& environment, const cluster&
     group_ = config.group;
     drift_per_million_ = config.options_of("leader").number("lease-clock-drift");
   }
-  return spawn_caller(environment, options, elections_->spawn_caller(environment, of_elections, nullptr));
+  std::vector others{elections_->spawn_caller<caller>(environment, of_elections)};
+  if (local_node != 0)
+    others.push_back(local_reads()->attach_local(environment, config, local_node));
+  return spawn_caller<caller>(environment, options, std::move(others));
 }
 
-caf::actor call_queue::spawn_caller(const environment_ptr& environment, client::options options, caf::actor of_elections) {
-  auto spawned = environment->system().spawn<caller>(environment, options, shared_from_this(), std::move(of_elections));
+caf::actor call_queue::attach_local(const environment_ptr& environment, const cluster& config, node_id local_node) {
+  if (!is_local_.exchange(true)) // The first start precedes every other use.
+    group_ = config.group;
+  return spawn_caller<local_caller>(environment, options_of_client(config, local_node));
+}
+
+std::shared_ptr<call_queue> call_queue::local_reads() {
+  std::lock_guard guard{mutex_};
+  if (!local_reads_)
+    local_reads_ = std::make_shared<call_queue>(options_, log_);
+  return local_reads_;
+}
+
+template <class Caller>
+caf::actor call_queue::spawn_caller(const environment_ptr& environment, client::options options, std::vector<caf::actor> others) {
+  auto spawned = environment->system().spawn<Caller>(environment, options, shared_from_this(), std::move(others));
   std::lock_guard guard{mutex_};
   return actor_ = caf::actor_cast<caf::actor>(spawned);
 }
@@ -230,7 +340,8 @@ std::shared_ptr<call_state> call_queue::submit(call_request request) {
     auto deadline = timeout < no_timeout ? actor_->home_system().clock().now() + std::max(timeout, {}) : steady_time::max();
     pending_call call{state, std::move(request.fence), deadline, bytes, request.what == call_request::kind::write};
     state->set_deadline(deadline, call.is_write, group_);
-    ++calls_;
+    if (++calls_ == 1 && is_local_)
+      state->expect_soon();
     bytes_ += bytes;
     waiting_.emplace_back(std::move(request), std::move(call));
     if (waiting_.size() == 1) // The lock keeps the actor's system alive.
@@ -239,11 +350,16 @@ std::shared_ptr<call_state> call_queue::submit(call_request request) {
   return state;
 }
 
-std::vector<call_queue::queued_call> call_queue::take(bool detaches, std::vector<queued_call> spare) {
+std::vector<call_queue::queued_call> call_queue::take(std::vector<queued_call> spare) {
   std::lock_guard guard{mutex_};
-  if (detaches)
-    actor_ = nullptr;
   return std::exchange(waiting_, std::move(spare));
+}
+
+std::vector<call_queue::queued_call> call_queue::detach(const caf::abstract_actor* stopping) {
+  std::lock_guard guard{mutex_};
+  if (caf::actor_cast<caf::abstract_actor*>(actor_) == stopping) // A restarted node may have attached the next actor.
+    actor_ = nullptr;
+  return std::exchange(waiting_, {});
 }
 
 void call_queue::release(size_t bytes) {

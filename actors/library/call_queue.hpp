@@ -23,6 +23,11 @@ public:
 
   /// Spawns the actor, which needs `peer` messages. `local_node` is 0 outside a node.
   caf::actor attach(const environment_ptr& environment, const cluster& config, node_id local_node);
+  /// Like `attach`, but the actor only reads, and only at the replica of `local_node`. Each reply is an array of the replica's
+  /// reply and its age in milliseconds. `attach` calls this function for the queue of `local_reads`.
+  caf::actor attach_local(const environment_ptr& environment, const cluster& config, node_id local_node);
+  /// Returns the queue for local reads, which has the same limits, but counts its calls separately.
+  std::shared_ptr<call_queue> local_reads();
   /// Stops all singletons, and waits at most `limit` for each.
   void stop_singletons(std::chrono::nanoseconds limit);
   /// Makes calls fail with `not_performed` and this text instead of `stopped`, once the actor has stopped.
@@ -34,6 +39,7 @@ public:
 
 private:
   class caller;
+  class local_caller;
 
   /// The part of a call that is needed until its reply.
   struct pending_call {
@@ -42,13 +48,17 @@ private:
     std::chrono::steady_clock::time_point deadline;
     size_t bytes;
     bool is_write;
+    std::chrono::nanoseconds proven_time{0}; // of a local read: `local_proof::time` when it was sent
   };
   using queued_call = std::pair<call_request, pending_call>;
 
-  /// Returns the waiting calls. With `detaches`, later calls fail. Later calls reuse the memory of `spare`, which must be empty.
-  std::vector<queued_call> take(bool detaches, std::vector<queued_call> spare = {});
+  /// Returns the waiting calls. Later calls reuse the memory of `spare`, which must be empty.
+  std::vector<queued_call> take(std::vector<queued_call> spare);
+  /// Returns the waiting calls. Later calls fail.
+  std::vector<queued_call> detach(const caf::abstract_actor* stopping);
   void release(size_t bytes);
-  caf::actor spawn_caller(const environment_ptr& environment, client::options options, caf::actor of_elections);
+  template <class Caller>
+  caf::actor spawn_caller(const environment_ptr& environment, client::options options, std::vector<caf::actor> others = {});
   std::exception_ptr stop_error();
 
   const client_options options_;
@@ -56,10 +66,12 @@ private:
   std::shared_ptr<call_queue> elections_; // A second session, so that no load delays the renewal of a tenure.
   int64_t drift_per_million_ = 0;
   std::optional<uint8_t> group_;
+  std::atomic<bool> is_local_ = false;
   std::atomic<size_t> calls_ = 0; // without a reply
   std::atomic<size_t> bytes_ = 0;
   std::mutex mutex_; // for the members below
   caf::actor actor_;
+  std::shared_ptr<call_queue> local_reads_;
   std::vector<queued_call> waiting_;
   std::string final_error_;
   std::vector<std::weak_ptr<singleton_threads>> singletons_;

@@ -3,6 +3,8 @@
 #include "synod/actors/library/tenure.hpp"
 #include "synod/actors/role/diagnostics/loop_activity.hpp"
 
+#include <thread>
+
 namespace synod {
 
 namespace {
@@ -11,6 +13,7 @@ thread_local tenure* tenure_of_thread = nullptr;
 
 // The loop should report a timeout first, because it knows more exactly whether a write was sent.
 constexpr std::chrono::milliseconds loop_grace_time{250};
+constexpr std::chrono::nanoseconds max_poll_time = std::chrono::microseconds{50};
 
 std::exception_ptr blocked_loop_error(const std::string& prefix, bool is_unsent_write) {
   auto text = prefix + "the call has timed out while a command or a callback blocks the client's thread; ";
@@ -54,6 +57,12 @@ void call_state::complete(reply_value&& reply, std::exception_ptr why) {
 }
 
 wait_status call_state::wait_for(std::chrono::nanoseconds limit) {
+  if (is_expected_soon_)
+    for (auto end = std::chrono::steady_clock::now() + std::min(limit, max_poll_time); std::chrono::steady_clock::now() < end;) {
+      if (is_complete_)
+        return wait_status::ready;
+      std::this_thread::yield(); // The loop may need this CPU.
+    }
   std::unique_lock guard{mutex_};
   while (!is_complete_) {
     if (tenure_of_thread && !tenure_of_thread->grant_wait())

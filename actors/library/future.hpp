@@ -37,6 +37,9 @@ public:
     is_write_ = is_write;
     group_ = group;
   }
+  /// Makes a wait poll for some microseconds before it sleeps. Waking the thread takes longer than a lone local read, so polling
+  /// gives several times as many reads for less CPU time. Must precede every wait.
+  void expect_soon() { is_expected_soon_ = true; }
   /// Returns the start of a timeout's text: "group 2: ", or nothing without groups.
   std::string error_prefix() const { return group_ ? "group " + std::to_string(*group_) + ": " : ""; }
   /// Returns true only once: to the loop, which may then send the call, or to a thread that stops waiting.
@@ -56,6 +59,7 @@ private:
   std::chrono::steady_clock::time_point deadline_ = std::chrono::steady_clock::time_point::max();
   std::atomic<bool> is_claimed_ = false;
   bool is_write_ = false;
+  bool is_expected_soon_ = false;
   std::optional<uint8_t> group_;
   std::atomic<bool> is_complete_ = false; // Once it is set, the outcome is constant and needs no lock.
   reply_value reply_;

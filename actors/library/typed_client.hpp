@@ -100,14 +100,11 @@ public:
   future<positioned<result_of<State, Command>>> read_with_position(const Command& command,
                                                                    const call_options& options = {}) const {
     static_assert(!internal::applies<State, Command>, "Only a command with a function query() has a position.");
-    return {submit(mode::positioned_read, words_of(command), options), [](const reply_value& reply) {
-              auto& parts = unless_error(reply).elements;
-              return positioned<result_of<State, Command>>{decode<result_of<State, Command>>(parts.at(1)),
-                                                           parse_position(parts.at(0).text).value()};
-            }};
+    return {submit(mode::positioned_read, words_of(command), options), &decode_positioned<result_of<State, Command>>};
   }
 
-private:
+protected:
+  /// \cond
   template <class Command>
   std::vector<std::string> words_of(const Command& command) const {
     if constexpr (internal::check_command<State, Command>())
@@ -127,6 +124,13 @@ private:
   } catch (const decode_error& why) {
     throw_undecodable(why);
   }
+
+  template <class Result>
+  static positioned<Result> decode_positioned(const reply_value& reply) {
+    auto& parts = unless_error(reply).elements;
+    return {decode<Result>(parts.at(1)), parse_position(parts.at(0).text).value()};
+  }
+  /// \endcond
 };
 
 } // namespace synod

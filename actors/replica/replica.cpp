@@ -65,6 +65,7 @@ replica::behavior_type replica::make_behavior() {
     then_advance([this](const message<schema::Query>& query) { on_query(query); }),
     then_advance([this](const message<schema::Awaiting>& awaiting) { on_awaiting(awaiting); }),
     then_advance([this](const message<schema::Probe>& probe) { on_probe(probe); }),
+    then_advance([this](read_locally) { reads_.local().set_reader(current_sender()); }),
     then_advance([this](const message<schema::Alive>& alive) { on_alive(alive); }),
     then_advance([this](const message<schema::Health>& health) { on_health(health); }),
     then_advance([this](const message<schema::Subscribe>& request) { on_subscribe(request); }),
@@ -107,6 +108,7 @@ void replica::on_exit() {
   requests_.clear();
   request_service_.clear();
   read_rounds_.clear();
+  reads_.local().set_reader(nullptr);
   outbox_.clear();
   subscribers_.clear();
   acks_.take();
@@ -136,6 +138,7 @@ void replica::do_possible_work() {
   step_after_commands();
   continue_snapshots();
   send_replies();
+  send_local_proof();
   schedule_expiry();
   if (runner_.needs_turn(execution_->has_whole_slots()))
     yield();

@@ -103,6 +103,7 @@ public:
     const proposer& proposals;
     const synod::decisions& decisions;
     const read_rounds& reads;
+    const local_reads& local;
     const snapshot_store& snapshots;
     const snapshot_taker& durability;
     const background_tasks& background;
@@ -186,6 +187,7 @@ private:
   void on_probe(const message<schema::Probe>& probe);
   void on_leased(const message<schema::Leased>& lease);
   void serve_reads();
+  void send_local_proof();
   void on_follow(uint64_t window_bytes);
   void on_subscribe(const message<schema::Subscribe>& request);
   void serve_subscribers();

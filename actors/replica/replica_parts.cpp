@@ -109,7 +109,7 @@ void replica::on_probe(const message<schema::Probe>& probe) {
   operation_writer no_keys;
   no_keys.versions({});
   no_keys.write(query->initOperations());
-  reads_.on_query(query.finish(), current_sender());
+  reads_.on_query(query.finish(), current_sender(), environment_->boot_clock());
 }
 
 void replica::on_leased(const message<schema::Leased>& lease) {
@@ -136,6 +136,13 @@ void replica::serve_reads() {
   for (auto next : {read_rounds_.next_round_time(), read_rounds_.retry_time()})
     if (next)
       wake_at(*next);
+}
+
+void replica::send_local_proof() {
+  auto& local = reads_.local();
+  if (local.reader())
+    if (auto proof = local.take_report(execution_->has_state(), comparison_.is_quarantined()))
+      send(caf::actor_cast<session_actor>(local.reader()), *proof);
 }
 
 void replica::on_follow(uint64_t window_bytes) {

@@ -110,19 +110,9 @@ message<schema::RoleStatus> replica::status() const {
 
 replica::parts_view replica::parts() const {
   auto peer_bytes = std::max(replicas_.max_unacknowledged_bytes(), leaders_.max_unacknowledged_bytes());
-  return {options_,
-          runner_,
-          requests_,
-          proposer_,
-          decisions_,
-          read_rounds_,
-          snapshots_.files(),
-          snapshots_.taker(),
-          snapshots_.background(),
-          comparison_,
-          failures_,
-          clients_,
-          peer_bytes};
+  return {options_,     runner_,        requests_,          proposer_,          decisions_,
+          read_rounds_, reads_.local(), snapshots_.files(), snapshots_.taker(), snapshots_.background(),
+          comparison_,  failures_,      clients_,           peer_bytes};
 }
 
 } // namespace synod

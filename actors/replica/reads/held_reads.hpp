@@ -14,10 +14,11 @@ namespace synod {
 struct pending_read {
   message<schema::Query> content;
   caf::strong_actor_ptr from;
-  size_t counted_bytes = 0;         ///< towards the limit for waiting reads
-  unsigned first = 0;               ///< index of the first unanswered operation in `content`
-  unsigned offset = 0;              ///< index of the first operation of `content` in the client's query
-  std::optional<uint32_t> stream{}; ///< set once the read is held
+  size_t counted_bytes = 0;                            ///< towards the limit for waiting reads
+  unsigned first = 0;                                  ///< index of the first unanswered operation in `content`
+  unsigned offset = 0;                                 ///< index of the first operation of `content` in the client's query
+  std::optional<uint32_t> stream{};                    ///< set once the read is held
+  std::optional<std::chrono::nanoseconds> probed_at{}; ///< only for a node's probe: its arrival, by the boot clock
 };
 
 /// Shares a client's flow control window among its streams (client.capnp), which for a gateway are its connections. With a single

@@ -13,18 +13,27 @@ void append(std::vector<read_rounds::read>& all, std::vector<read_rounds::read> 
   std::move(more.begin(), more.end(), std::back_inserter(all));
 }
 
+unsigned first_awaited(schema::Query::Reader query) {
+  return std::min(query.getFirst(), query.getOperations().getCount());
+}
+
 } // namespace
 
 read_rounds::read_rounds(configurations members, size_t limit_bytes) : members_{std::move(members)}, limit_bytes_{limit_bytes} {}
 
-bool read_rounds::add(const message<schema::Query>& query, const client& from) {
+bool read_rounds::add(const message<schema::Query>& query, const client& from,
+                      std::optional<std::chrono::nanoseconds> probed_at) {
   auto query_bytes = held_reads::bytes_of(query);
   if (bytes_ + query_bytes > (holds(from) ? limit_bytes_ / 2 : limit_bytes_))
     return false;
   bytes_ += query_bytes;
-  auto first = std::min(query->getFirst(), query->getOperations().getCount());
-  waiting_.push_back({query, from, query_bytes, first});
+  waiting_.push_back(
+    {.content = query, .from = from, .counted_bytes = query_bytes, .first = first_awaited(*query), .probed_at = probed_at});
   return true;
+}
+
+void read_rounds::add_local(const message<schema::Query>& query, const client& from) {
+  answerable_.insert(answerable_.begin(), {.content = query, .from = from, .first = first_awaited(*query)});
 }
 
 bool read_rounds::complete(const asked_round& in_flight, slot_number slot_out) const {

@@ -24,7 +24,8 @@ namespace synod {
 /// 3. Indexed. No earlier decision is above that slot (the read index), so the query is answered once that slot is performed.
 /// 4. Held, only if flow control or the end of a turn delays the reply. See held_reads.hpp for the order.
 ///
-/// While the local leader holds a lease, it provides the read index and no round is needed.
+/// While the local leader holds a lease, it provides the read index and no round is needed. A local read (`local_reads`) starts
+/// at the end of stage 3.
 ///
 /// Bounds: `max_rounds` in flight, and `limit_bytes` of queries. A client with held queries is refused from half of that limit.
 class read_rounds {
@@ -42,7 +43,11 @@ public:
   void reconfigure(const configurations& members) { members_ = members; }
 
   /// Adds a query. Returns false if it would exceed the byte limit.
-  bool add(const message<schema::Query>& query, const client& from);
+  bool add(const message<schema::Query>& query, const client& from, std::optional<std::chrono::nanoseconds> probed_at = {});
+  /// Adds a query that needs no round. Only its client limits its bytes, because the other queries may lack a majority. The
+  /// caller must `take` all such queries in each turn, or they would starve the others. `read_service` does so for timed
+  /// machines.
+  void add_local(const message<schema::Query>& query, const client& from);
 
   /// Starts or retries a round if one is due. Returns the acceptors that should receive AskHighest with the number `round()`.
   /// Call after `add` and `on_highest`, at `next_round_time`, and at `retry_time`.

@@ -4,12 +4,15 @@
 
 namespace synod {
 
-void read_service::on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client) {
+void read_service::on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client,
+                            std::optional<std::chrono::nanoseconds> probed_at) {
   if (comparison_.is_quarantined()) // After a refusal, the client would not try another replica.
     events_.ignored("Query", "this replica is quarantined", {{"number", query->getNumber()}});
   else if (query->getOperations().getCount() > max_operations)
     refuse(query->getNumber(), client, "it has too many operations");
-  else if (!rounds_.add(query, client))
+  else if (client == local_.reader())
+    rounds_.add_local(query, client);
+  else if (!rounds_.add(query, client, probed_at))
     refuse(query->getNumber(), client, "too many bytes of reads are waiting");
 }
 
@@ -129,6 +132,8 @@ void read_service::answer(pending_read query) {
   answering_ = query.from.get();
   query.first = execution_.answer(*query.content, query.first, sink);
   answering_ = nullptr;
+  if (query.probed_at) // Its read index is performed, even if flow control delays the answer.
+    local_.on_probe_answered(*query.probed_at);
   // A read that was never held may contain several streams. Holding splits it, and its next attempt parks it.
   if (execution_.has_met_slow_query() && query.stream)
     parallel_.add(std::move(query), runner_.now());

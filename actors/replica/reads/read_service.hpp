@@ -3,6 +3,7 @@
 
 #include "synod/actors/replica/clients/client_outbox.hpp"
 #include "synod/actors/replica/comparison/state_comparison.hpp"
+#include "synod/actors/replica/reads/local_reads.hpp"
 #include "synod/actors/replica/reads/parallel_queries.hpp"
 #include "synod/actors/replica/reads/read_rounds.hpp"
 #include "synod/actors/replica/state/execution.hpp"
@@ -30,7 +31,9 @@ public:
                client_outbox& outbox)
     : host_{host}, execution_{state}, runner_{running}, comparison_{comparison}, outbox_{outbox}, rounds_{rounds} {}
 
-  void on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client);
+  /// `probed_at` is set for a node's probe; see `pending_read`.
+  void on_query(const message<schema::Query>& query, const caf::strong_actor_ptr& client,
+                std::optional<std::chrono::nanoseconds> probed_at = {});
   /// Drops the reads that the client no longer awaits, and replies if the replica is busy. `is_performing` means that decided
   /// commands wait for their turn, or that large values are in transit. If `is_machine_stalled`, all clients
   /// except that of the running query should leave.
@@ -48,6 +51,8 @@ public:
   void answer_held();
 
   parallel_queries& parallel() { return parallel_; }
+  local_reads& local() { return local_; }
+  const local_reads& local() const { return local_; }
   void describe(status_entries& to) const;
 
 private:
@@ -68,6 +73,7 @@ private:
   client_outbox& outbox_;
   read_rounds& rounds_;
   parallel_queries parallel_{{execution_, runner_, rounds_, outbox_, comparison_}};
+  local_reads local_;
   const caf::actor_control_block* answering_ = nullptr; // the client whose query runs or is paused
   std::optional<uint64_t> delayed_round_;               // for events only: the latest round when queries waited for log time
   std::chrono::nanoseconds lease_until_{0};             // for events only; 0 without a lease

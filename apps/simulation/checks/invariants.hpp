@@ -43,6 +43,7 @@ struct violation {
 /// - "snapshot": each snapshot file restores the state that its replica had when the snapshot started.
 /// - S1 to S4: the rules for a state on disk (state_directory.hpp).
 /// - "notifications": a replica sends exactly the notifications between two positions, and keeps as many as it should.
+/// - "local reads": a local read has a state of the real history, meets its age, and never goes back (local_readers.hpp).
 /// - "singleton": at most one node holds a singleton (user_roles.hpp).
 /// - "lag": a replica that has performed all chosen slots is not behind.
 /// - "timeout": no write waits at a running gateway for more than four times `request-timeout`.

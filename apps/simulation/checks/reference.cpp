@@ -92,6 +92,8 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   }
   context_.sink = nullptr;
   performed_.push_back(current_);
+  if (on_slot)
+    on_slot();
 }
 
 std::optional<uint64_t> reference::digest_at(slot_number slot) const {
@@ -128,7 +130,7 @@ void reference::apply_to_singleton(arguments command) {
 void reference::begin_read(uint64_t number, std::vector<std::string> command) {
   auto& read = reads_[number];
   read.command = std::move(command);
-  evaluate_read(read.command, read.replies);
+  read.replies.insert(reply_to(read.command));
 }
 
 std::set<std::string> reference::end_read(uint64_t number) {
@@ -139,10 +141,10 @@ std::set<std::string> reference::end_read(uint64_t number) {
 /// Evaluates all open reads. Also runs within a batch, because a gateway may put a read into the slot of a preceding write.
 void reference::evaluate_open_reads() {
   for (auto& [number, read] : reads_)
-    evaluate_read(read.command, read.replies);
+    read.replies.insert(reply_to(read.command));
 }
 
-void reference::evaluate_read(const std::vector<std::string>& command, std::set<std::string>& reports) const {
+std::string reference::reply_to(const std::vector<std::string>& command) const {
   builder<schema::Reply> output;
   const std::vector<std::string_view> words{command.begin(), command.end()};
   try {
@@ -150,7 +152,7 @@ void reference::evaluate_read(const std::vector<std::string>& command, std::set<
   } catch (const std::exception&) {
     reply{*output}.error(command_failed_error);
   }
-  reports.insert(reply_text(output->asReader()));
+  return reply_text(output->asReader());
 }
 
 reference::occurrence reference::find(uint64_t sum) const {

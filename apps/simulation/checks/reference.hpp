@@ -168,6 +168,8 @@ public:
   /// If set, these are called before each transaction, and when the state machine has undone it.
   std::function<void(const synod::operation& transaction)> on_transaction;
   std::function<void(const std::string& error)> on_undone;
+  /// If set, this is called after each slot.
+  std::function<void()> on_slot;
   /// Records the reply of every operation from now on.
   void keep_replies() { keeps_replies_ = true; }
   /// Returns when and how often the command or transaction with this hash (`add_to_sum` from 0) was performed.
@@ -183,6 +185,8 @@ public:
   };
   const session_history& history_of(uint64_t session_id) const;
 
+  /// Returns the reply to a read in the present state, formatted by `reply_text`.
+  std::string reply_to(const std::vector<std::string>& command) const;
   /// Evaluates the read `command` in every state from now until `end_read`.
   void begin_read(uint64_t number, std::vector<std::string> command);
   /// Returns all replies that the read has produced since `begin_read`.
@@ -229,7 +233,6 @@ private:
   void close_silent(uint64_t id);
   void end_session(uint64_t id, std::optional<uint64_t> successor = std::nullopt);
   void evaluate_open_reads();
-  void evaluate_read(const std::vector<std::string>& command, std::set<std::string>& reports) const;
 
   machine_handle machine_;
   machine_context context_; // of the latest batch

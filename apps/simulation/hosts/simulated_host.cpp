@@ -213,6 +213,8 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   }
   if (!runs_copy)
     context_.checks->on_start(index_, found, inspect().find<leader>(), inspect().find<replica>(), inspect().find<gateway>());
+  if (context_.spawn_client && !runs_copy && inspect().find<replica>())
+    std::ignore = start_role(embedded_client_name, [this] { return context_.spawn_client(*this, environment_); });
   context_.net->on_start(index_);
   spawn_node();
   await_state();

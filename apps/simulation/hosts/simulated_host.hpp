@@ -39,6 +39,8 @@ struct run_context {
   std::optional<std::vector<std::function<void(const initial_cluster&)>>> enter_together{};
   /// An interceptor has held, dropped, repeated or relayed a message. The checks of traffic, elections and latency then stop.
   bool is_disturbed = false;
+  /// If set, each process with a replica gets this actor as its embedded client.
+  std::function<caf::actor(simulated_host&, const environment_ptr&)> spawn_client{};
 };
 
 /// A host that runs the real roles and the real node actor. Its process can be killed and restarted; its disk and clocks persist.

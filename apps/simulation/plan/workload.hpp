@@ -56,7 +56,8 @@ struct workload {
   std::vector<std::string> roles;             ///< names of the user's roles; see `places`
 
   /// Returns the next command of a client. Use only `random` for choices, so that the same seed gives the same run. The command
-  /// must match the state machine's command table and have at most `max_command_bytes`.
+  /// must match the state machine's command table and have at most `max_command_bytes`. The simulator may discard a command, or
+  /// repeat a read.
   generator next;
   static constexpr size_t max_command_bytes = 512;
 

@@ -10,6 +10,7 @@
 #include "synod/apps/simulation/plan/workload.hpp"
 #include "synod/apps/simulation/scenarios/scenario.hpp"
 #include "synod/apps/simulation/workloads/data_type_clients.hpp"
+#include "synod/apps/simulation/workloads/local_readers.hpp"
 #include "synod/apps/simulation/workloads/resp_client.hpp"
 #include "synod/apps/simulation/workloads/session_client.hpp"
 #include "synod/apps/simulation/workloads/steady_client.hpp"
@@ -67,6 +68,8 @@ public:
     for (auto& host : hosts)
       targets.push_back(host.get());
     nemesis_ = std::make_unique<nemesis>(context, targets, hosts.size() + all.size());
+    if (auto read = draw_local_read())
+      local_readers_.emplace(context, std::move(*read));
   }
 
   run_result run() {
@@ -141,6 +144,23 @@ private:
     auto* added = made.get();
     clients_.push_back(std::move(made));
     return added;
+  }
+
+  /// Returns the command for local reads in one of four runs, or `nullopt`. A user's workload may have no reads.
+  std::optional<std::vector<std::string>> draw_local_read() const {
+    constexpr int max_draws = 20;
+    random_stream random{drawn.options.seed, "local reads"};
+    auto* user = drawn.options.user_workload;
+    if (random.below(4) != 0)
+      return std::nullopt;
+    if (!user)
+      return {{"MGET", "r0", "c0"}};
+    const command_table<> commands{checks->expected().traits().commands};
+    for (int i = 0; i < max_draws; ++i)
+      if (auto words = user->next(random, 0); !words.empty())
+        if (auto* spec = commands.find(words.front()); spec && spec->access != command_spec::write)
+          return words;
+    return std::nullopt;
   }
 
   void run_for(duration length) {
@@ -419,6 +439,7 @@ private:
   std::vector<std::unique_ptr<workload_client>> clients_;
   std::unique_ptr<steady_client> steady_;
   std::unique_ptr<data_type_clients> data_types_;
+  std::optional<local_readers> local_readers_;
   std::optional<interruptions> interruptions_;
   uint32_t interruptions_index_ = 0; // among the participants
   std::unique_ptr<nemesis> nemesis_;

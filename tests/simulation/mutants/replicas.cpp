@@ -349,6 +349,32 @@ struct drops_all {
   }
 };
 
+/// Answers local reads from the snapshot of its start. Their age is honest, and very high.
+struct proves_without_probe {
+  std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    const_cast<local_reads&>(self.parts().local).on_probe_answered({});
+    return content;
+  }
+};
+
+/// Counts the age of local reads from the answer to a probe, instead of its arrival.
+struct proves_at_answer {
+  std::optional<caf::message> operator()(replica& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto& local = const_cast<local_reads&>(self.parts().local);
+    if (local.proven() != proven && arrived) // The latest probe was answered after the previous message.
+      local.on_probe_answered(*local.proven() + (previous - *std::exchange(arrived, std::nullopt)));
+    proven = local.proven();
+    previous = self.clock().now();
+    if (part<message<schema::Probe>>(content))
+      arrived = previous;
+    return content;
+  }
+
+  std::optional<std::chrono::nanoseconds> proven;
+  std::optional<caf::actor_clock::time_point> arrived;
+  caf::actor_clock::time_point previous;
+};
+
 /// Opens a session without closing the session that it replaces.
 struct replaces_no_session {
   std::optional<caf::message> operator()(replica&, const caf::message& content, const caf::strong_actor_ptr&) {
@@ -519,6 +545,10 @@ std::vector<mutant> wrong_replicas() {
      "linearizability, scenario", filtered<ignores_leased_slots>, nullptr, nullptr, "lease-holder-lags"},
     {"reads-earlier-round", "a replica counts answers to an earlier round of reads", "linearizability",
      filtered<of_highest_slots<takes_any_round>>, "delay,duplicate,reorder"},
+    {"reads-before-first-probe", "a restarted replica answers local reads before it has caught up", "local reads",
+     filtered<proves_without_probe>},
+    {"age-from-reply", "a replica counts the age of local reads from the answer to its probe", "local reads",
+     filtered<proves_at_answer>},
     {"sees-no-front", "a replica never learns that the others are ahead", "scenario", filtered<sees_front<0>>, nullptr, nullptr,
      "replica-falls-behind"},
     {"sees-false-front", "a replica believes that the others are always ahead", "lag", filtered<sees_front<1'000'000>>, "none"},

@@ -2,6 +2,7 @@
 #include "simulation/scenarios/library_client.hpp"
 #include "simulation/scenarios/scenarios.hpp"
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
+#include "synod/apps/simulation/workloads/local_readers.hpp"
 
 namespace synod::simulation {
 
@@ -516,6 +517,32 @@ void no_election_with_slow_master(scripted_cluster& cluster) {
 
 constexpr scenario_cluster with_gateway{.gateways = 1};
 
+// -- local reads ------------------------------------------------------------------
+
+void local_reads_without_majority(scripted_cluster& cluster) {
+  local_readers readers{cluster.context, {"GET", "route"}};
+  auto [leader, victim, other] = cluster.nodes();
+  auto restart = [&, victim = victim] {
+    cluster.terminate(victim);
+    cluster.start(victim);
+  };
+  auto& latest = readers.latest(victim);
+  restart();
+  cluster.expect(leader, "SET route old", "OK");
+  cluster.wait(2s);
+  for (auto end = cluster.now() + 1s; cluster.now() < end; cluster.wait(10ms))
+    cluster.check(latest.text == "\"old\"" && latest.age <= 220ms, "a connected node has an age of at most 220 ms");
+  cut_off(cluster, victim);
+  cluster.expect(leader, "SET route new", "OK");
+  cluster.wait(60s);
+  cluster.check(latest.text == "\"old\"" && latest.age > 59s && latest.age < 61s, "the age of an isolated node grows");
+  restart();
+  cluster.wait(1s);
+  cluster.check(latest.text.ends_with("since its start"), "a restarted node refuses local reads: " + latest.text);
+  heal(cluster, victim);
+  cluster.wait_until("the node reads the new value", scripted_cluster::patience, [&] { return latest.text == "\"new\""; });
+}
+
 constexpr scenario all_cut_scenarios[] = {
   {"late-commands-of-passive-node", "the commands of a node that is cut off for 2.5 s or more never take effect",
    late_commands_of_passive_node},
@@ -553,6 +580,8 @@ constexpr scenario all_cut_scenarios[] = {
    "5 s after its own cut, a node serves while another one is cut off",
    second_node_is_cut_off,
    {.options = "[replica]\nsnapshot-after = \"64KiB\""}},
+  {"local-reads-without-majority", "an isolated node answers local reads with a growing age, and refuses them after a restart",
+   local_reads_without_majority},
   {"client-leaves-stopping-replica", "a client actor leaves the replica of a stopping node within 460 ms",
    client_leaves_stopping_replica},
   {"gateway-leaves-replica-without-leader", "a gateway uses another replica within 4.2 s if only its own has lost the leader",

@@ -42,4 +42,18 @@ TEST_CASE_FIXTURE(fixture, "a query reaches the outbox only after a quorum has a
   CHECK(outbox.entries().size() == 1);
 }
 
+TEST_CASE_FIXTURE(fixture, "a local read neither waits for other reads nor counts towards their limit") {
+  probe reader{*this};
+  subject.local().set_reader(reader.ptr());
+  auto large = query_of(1, {{"GET", std::string(1000, 'k')}});
+  while (rounds.add(large, client.ptr())) {
+  }
+  auto waiting_bytes = rounds.bytes();
+  subject.on_query(large, reader.ptr());
+  CHECK(rounds.bytes() == waiting_bytes);
+  subject.answer_ready(std::nullopt, start);
+  REQUIRE(outbox.entries().size() == 1);
+  CHECK(std::get<message<schema::QueryReplies>>(outbox.entries()[0].content)->getReplyCount() == 1);
+}
+
 } // namespace synod::read_service_test
