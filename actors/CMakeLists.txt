@@ -30,7 +30,7 @@ synod_headers(synod client client.hpp client_session.hpp operation_buffer.hpp re
 synod_headers(synod library byte_map.hpp call_backend.hpp capnp_messages.hpp command_encoding.hpp encoded_types.hpp encoding.hpp
   errors.hpp future.hpp local_result.hpp machine.hpp map.hpp ordered_keys.hpp result_encoding.hpp subscription.hpp tenure.hpp type_checks.hpp
   type_facts.hpp typed_client.hpp)
-synod_headers(synod library/embedding backup_files.hpp connect.hpp group_clients.hpp local_cluster.hpp local_groups.hpp node.hpp
+synod_headers(synod library/embedding backup_files.hpp cluster_options.hpp connect.hpp group_clients.hpp local_cluster.hpp local_groups.hpp node.hpp
   node_groups.hpp run.hpp storage_files.hpp)
 synod_headers(synod library/roles client_connection.hpp export_file.hpp learner.hpp role.hpp role_of.hpp
   handler_errors.hpp interceptor.hpp relay.hpp standard_types.hpp stored.hpp)

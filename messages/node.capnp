@@ -202,6 +202,8 @@ struct NodeStatus {
     up @1 :Bool;
     problem @2 :Text;        # why the connection was refused
     failure @3 :Text;        # why the latest attempt has reached no process; may be empty
+    joiner @4 :Text;         # the node's name, if it is connected and wants to become a member; null before release 1.2
+    hasCaughtUp @5 :Bool;    # with `joiner`: its replica does not delay that change
   }
   residentBytes @4 :UInt64;  # memory of the node's process; 0: not known
   uptimeMs @5 :UInt64;

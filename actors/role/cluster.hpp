@@ -80,7 +80,7 @@ struct cluster {
   std::vector<node_description> nodes;
   std::string state_machine = "key-value";
   bool allow_plain_traffic = false;                    ///< clients on other hosts may connect without TLS or without a password
-  std::filesystem::path secret_file;                   ///< empty: all nodes have loopback addresses
+  std::filesystem::path secret_file;                   ///< empty: there is no secret, or a program has given it
   std::vector<std::string> secrets;                    ///< the content of `secret_file` when the cluster file was read
   std::filesystem::path users_file;                    ///< empty: clients need no password
   std::optional<tls_files> resp_tls;                   ///< `nullopt`: clients use plain text
@@ -90,8 +90,9 @@ struct cluster {
   bool self_healing = true;                            ///< false: only an operator replaces a member or its data directory
   /// The minimum time between two automatic replacements of one name.
   std::chrono::milliseconds healing_interval = std::chrono::minutes{10};
-  bool auto_bootstrap = false; ///< empty nodes may form a new cluster without synod-ctl init
-  std::filesystem::path path;  ///< of the cluster file; empty if there is none
+  bool auto_bootstrap = false;  ///< empty nodes may form a new cluster without synod-ctl init
+  std::filesystem::path path;   ///< of the cluster file; empty if there is none
+  bool is_from_program = false; ///< from `cluster_options`, whose nodes need not be all members
 
   unsigned group_count = 1;       ///< the key `groups`
   std::optional<unsigned> group;  ///< set if this cluster is one of those groups (node/config/groups.hpp)

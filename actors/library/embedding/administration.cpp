@@ -1,12 +1,16 @@
 #include "synod/actors/library/embedding/administration.hpp"
 
+#include "synod/actors/http/metrics_text.hpp"
+#include "synod/actors/node/actor/waiting_node.hpp"
+#include "synod/actors/node/admin/goals.hpp"
 #include "synod/actors/node/admin/snapshot_fetch.hpp"
-#include "synod/actors/node/health/node_report.hpp"
+#include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/node/members/change_requests.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
+#include "synod/actors/role/replica_lag.hpp"
 #include "synod/messages/facts.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -72,6 +76,66 @@ std::vector<node_status::member> members_in(schema::NodeStatus::Reader status) {
   return all;
 }
 
+std::vector<node_status::joiner> joiners_in(schema::NodeStatus::Reader status) {
+  auto is_new = status.getHealth().getSlotOut() == 1; // Before the first slot, there is nothing to fetch.
+  std::vector<node_status::joiner> all;
+  for (auto link : status.getConnections())
+    if (link.hasJoiner())
+      all.push_back({link.getJoiner().cStr(), link.getHasCaughtUp() || is_new});
+  std::ranges::sort(all, {}, &node_status::joiner::name);
+  return all;
+}
+
+/// Runs `use` in a separate actor system, because the peers allow only one link for the node's own.
+void with_own_links(const std::function<void(caf::scoped_actor&)>& use) {
+  run_in_own_thread([&] {
+    system_config settings;
+    caf::actor_system system{settings};
+    caf::scoped_actor self{system};
+    use(self);
+  });
+}
+
+/// An operator may have changed the secret file since the start. The earlier secrets remain if it cannot be read.
+cluster with_present_secrets(cluster config) {
+  if (config.secret_file.empty())
+    return config;
+  if (auto secrets = read_secrets(config.secret_file))
+    config.secrets = std::move(*secrets);
+  return config;
+}
+
+ctl::goal_options until_timeout(embedding& host) {
+  return {.patience = host.timeout(), .is_cancelled = [&host] { return host.is_stopping(); }};
+}
+
+std::string text_or_exception(const ctl::goal_result& result) {
+  if (result.what == ctl::goal_result::late || result.what == ctl::goal_result::unanswered)
+    throw outcome_unknown{result.text};
+  if (result.what != ctl::goal_result::reached)
+    throw not_performed{result.text};
+  return result.text;
+}
+
+/// Returns why the process that has sent `theirs` cannot become `wanted` in the cluster of `own`, or an empty text.
+std::string check_joiner(const member& wanted, schema::Hello::Reader theirs, schema::Hello::Reader own) {
+  if (theirs.getNode() != wanted.name.c_str())
+    return fmt::format("cluster_node::name: expected '{}', which is the name of the node at that address",
+                       theirs.getNode().cStr());
+  if (theirs.getHost() != wanted.host.c_str() || theirs.getPort() != wanted.port)
+    return fmt::format("cluster_node::address: expected {}, which that node announces",
+                       to_string(endpoint{theirs.getHost().cStr(), theirs.getPort()}));
+  if (theirs.getClusterId() != 0 && theirs.getClusterId() != own.getClusterId())
+    return fmt::format("node {} already has the data of another cluster, perhaps from its own bootstrap(); move its data "
+                       "directory aside, and start it empty",
+                       wanted.name);
+  if (theirs.getStanding() != schema::Standing::RUNNING)
+    return fmt::format("node {} has not found this cluster; its list of nodes needs a running member, and its settings must be "
+                       "equal; see its status",
+                       wanted.name);
+  return {};
+}
+
 /// Returns the problem, or `nullopt` if the file is complete.
 std::optional<std::string> write_backup(ctl::node_connection& local, const ctl::fetch_options& options, disk& files,
                                         unfinished_file& to) {
@@ -109,7 +173,96 @@ node_status status(embedding& host, const std::string& node) {
   typed.members = members_in(*reply);
   for (auto problem : reply->getProblems())
     typed.problems.push_back({problem.getCode().cStr(), problem.getText().cStr()});
+  typed.slot = health.getSlotOut();
+  if (typed.slot != 0 && health.getHasMajority() && health.getLagMs() != unknown_lag_ms)
+    typed.lag = std::chrono::milliseconds{health.getLagMs()};
+  typed.joiners = joiners_in(*reply);
   return typed;
+}
+
+std::string metrics(embedding& host, const std::string& node) {
+  http::metrics_text all;
+  with_node(host, node, [&](auto& local, process& running) {
+    auto reply = local.status();
+    if (!reply)
+      throw not_performed{"the node does not answer"};
+    all.add(running.config().name, *reply, {});
+  });
+  return all.text();
+}
+
+std::string lead(embedding& host, const std::string& node) {
+  ctl::goal_result result{};
+  with_node(host, node, [&](auto& local, auto&) { result = ctl::take_leadership(local, node, until_timeout(host)); });
+  return text_or_exception(result);
+}
+
+namespace {
+
+/// The bootstrap node uses its own list. Returns a remark for each node that only the list in `config` has.
+std::string describe_omitted(embedding& host, const std::string& node, const cluster& config) try {
+  std::string text;
+  auto members = status(host, node).members;
+  for (auto& listed : config.nodes)
+    if (!members.empty() && std::ranges::count(members, listed.name, &node_status::member::name) == 0)
+      text += fmt::format("; node {} needs add_node(), because the list of node {} lacks it", listed.name,
+                          config.bootstrap_node().name);
+  return text;
+} catch (const stopped&) { // The bootstrap may still have succeeded.
+  return {};
+}
+
+} // namespace
+
+std::string bootstrap(embedding& host, const std::string& node, const cluster& config) {
+  auto before = status(host, node);
+  for (auto& problem : before.problems)
+    if (problem.code == known_to_cluster_code)
+      throw not_performed{problem.text};
+  if (!before.members.empty())
+    throw not_performed{"cluster '" + config.name + "' exists; nothing was changed"};
+  auto options = until_timeout(host);
+  options.is_cancelled = [&] { return host.is_stopping() || !describe_omitted(host, node, config).empty(); };
+  ctl::goal_result result{}; // The requests below run outside `with_node`, so that they do not delay a stop.
+  run_in_own_thread([&] { result = ctl::bootstrap(with_present_secrets(config), options); });
+  auto omitted = result.what == ctl::goal_result::unnecessary ? "" : describe_omitted(host, node, config);
+  return omitted.empty() ? text_or_exception(result) : "cluster '" + config.name + "' exists" + omitted;
+}
+
+std::string add_node(embedding& host, const std::string& node, const cluster& config, const cluster_node& added) {
+  auto where = parse_endpoint(added.address);
+  if (!where || where->port == 0 || where->port + config.group.value_or(0) > UINT16_MAX)
+    throw not_performed{"cluster_node::address: expected HOST:PORT, found '" + added.address + "'"};
+  where->port = static_cast<uint16_t>(where->port + config.group.value_or(0));
+  message<schema::Hello> own;
+  with_node(host, node, [&](auto& local, auto&) { own = local.hello(); });
+  if (!own)
+    throw not_performed{"the node does not answer"};
+  if (auto known = configurations_of(own->getConfigurations());
+      known.empty() || !known.latest().replicas().contains(own->getId()))
+    throw not_performed{"only a member with a replica can add a node, and node " + node + " is none"};
+  member wanted{0, added.name, where->host, where->port, added.roles};
+  std::string problem; // The node's own refusal would speak of a cluster file.
+  auto identify = [&](caf::scoped_actor& self) {
+    ctl::node_connection other{self, with_present_secrets(config), *where};
+    auto hello = other.hello();
+    problem = hello ? check_joiner(wanted, *hello, *own)
+                    : fmt::format("cluster_node::address: no node of this cluster answers at {}: {}", to_string(*where),
+                                  text_of(other.problem()));
+    wanted.id = problem.empty() ? hello->getId() : 0;
+  };
+  try {
+    await_change(host, node, [&](auto goal, auto reply) {
+      if (wanted.id == 0 || reply.getLacksNode())
+        with_own_links(identify);
+      write(configuration{0, {wanted}}, goal.initApply());
+    });
+  } catch (const not_performed& refusal) {
+    throw not_performed{problem.empty() ? refusal.what() : problem};
+  }
+  if (!problem.empty()) // A member has this name and address, but it may be the one that the caller wants to replace.
+    throw not_performed{problem};
+  return fmt::format("node {} at {} is a member", added.name, to_string(*where));
 }
 
 void backup(embedding& host, const std::string& node, const std::filesystem::path& file) {
@@ -150,15 +303,9 @@ std::string release_engine(embedding& host, const std::string& node) {
 
 std::string apply(embedding& host, const std::string& node, const cluster& file) {
   configuration wanted;
-  auto identify = [&] { // In a separate actor system, because the peers allow only one link for the node's own.
-    system_config settings;
-    caf::actor_system system{settings};
-    caf::scoped_actor self{system};
-    wanted = ctl::identify_nodes(self, file);
-  };
   return await_change(host, node, [&](auto goal, auto reply) {
     if (wanted.nodes().empty() || reply.getLacksNode())
-      run_in_own_thread(identify);
+      with_own_links([&](auto& self) { wanted = ctl::identify_nodes(self, file); });
     write(wanted, goal.initApply());
   });
 }

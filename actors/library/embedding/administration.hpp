@@ -6,6 +6,10 @@
 namespace synod::administration {
 
 node_status status(embedding& host, const std::string& node);
+std::string metrics(embedding& host, const std::string& node);
+std::string lead(embedding& host, const std::string& node);
+std::string bootstrap(embedding& host, const std::string& node, const cluster& config);
+std::string add_node(embedding& host, const std::string& node, const cluster& config, const cluster_node& added);
 void backup(embedding& host, const std::string& node, const std::filesystem::path& file);
 std::string raise_version(embedding& host, const std::string& node);
 std::string release_engine(embedding& host, const std::string& node);

@@ -67,6 +67,15 @@ std::shared_ptr<call_backend> connect_backend(const std::filesystem::path& confi
   return connect_to_any({selected_group(read_for_client(config_file, options), options.group)}, described, options)->get(0);
 }
 
+std::shared_ptr<call_backend> connect_backend(const cluster_options& listed, const basic_machine* described,
+                                              const connect_options& options) {
+  check_may_wait("connect");
+  auto config = cluster_of(listed, built_in().accept_unknown(), absolute_or_empty(options.secret_file));
+  if (!config)
+    throw start_error{text_of(config.error()), true};
+  return connect_to_any({selected_group(*config, options.group)}, described, options)->get(0);
+}
+
 std::shared_ptr<group_backends> connect_backends(const std::filesystem::path& config_file, const basic_machine* described,
                                                  const connect_options& options) {
   return connect_to_any(groups_of(read_for_client(config_file, options)), described, options);

@@ -16,6 +16,8 @@ struct connect_options {
 };
 
 /// \cond
+std::shared_ptr<call_backend> connect_backend(const cluster_options& listed, const basic_machine* described,
+                                              const connect_options& options);
 std::shared_ptr<call_backend> connect_backend(const std::filesystem::path& config_file, const basic_machine* described,
                                               const connect_options& options);
 std::shared_ptr<group_backends> connect_backends(const std::filesystem::path& config_file, const basic_machine* described,
@@ -40,6 +42,13 @@ typed_client<State> connect(const std::filesystem::path& config_file, const mach
 /// The same for any state machine. The client offers `call_words` and `query_words`.
 inline typed_client<> connect(const std::filesystem::path& config_file, const connect_options& options = {}) {
   return {connect_backend(config_file, nullptr, options), nullptr};
+}
+
+/// The same, with the cluster in code. One running member with all roles suffices in its list. Provisional: this may change in a
+/// minor release.
+template <std::same_as<cluster_options> Options, class State>
+typed_client<State> connect(const Options& listed, const machine<State>& described, const connect_options& options = {}) {
+  return {connect_backend(listed, &described, options), std::make_shared<const basic_machine>(described)};
 }
 
 /// Like `connect`, for each group of the cluster file. Waits only until it has reached one group, so that a group which is down

@@ -8,6 +8,7 @@
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/never_destroyed.hpp"
+#include "synod/actors/transport/loop_scheduler.hpp"
 
 #include <spdlog/fmt/ranges.h>
 
@@ -17,6 +18,14 @@
 #include <thread>
 
 namespace synod {
+
+namespace {
+
+std::string source_of(const cluster& config) {
+  return config.is_from_program ? "cluster_options::nodes" : config.path.string();
+}
+
+} // namespace
 
 void throw_start_error(const caf::error& problem) {
   if (problem)
@@ -33,7 +42,7 @@ cluster selected_group(const cluster& file, std::optional<unsigned> group) {
 cluster group_of_node(const cluster& file, const std::string& node, std::optional<unsigned> group) {
   auto config = selected_group(file, group);
   if (config.group && !config.find(node))
-    throw start_error{fmt::format("{} does not give group {} to node '{}'", file.path.string(), *config.group, node), true};
+    throw start_error{fmt::format("{} does not give group {} to node '{}'", source_of(file), *config.group, node), true};
   return config;
 }
 
@@ -44,7 +53,7 @@ void check_node(const cluster& file, const std::string& node, const std::filesys
     std::string names;
     for (auto& other : file.nodes)
       names += (names.empty() ? "" : ", ") + other.name;
-    throw start_error{"unknown node '" + node + "': " + file.path.string() + " has " + names, true};
+    throw start_error{"unknown node '" + node + "': " + source_of(file) + " has " + names, true};
   }
   try {
     local_disk files;
@@ -109,9 +118,7 @@ embedding::embedding(const registry* known, const basic_machine* described, embe
 
 process::options embedding::library_options() {
   process::options made;
-  made.make_log = [log = logger_or_none(options_.logger)](const std::string& node) {
-    return log->name() == node ? log : log->clone(node);
-  };
+  made.make_log = std::bind_front(&named_loggers::get, loggers_);
   made.before_exit = [this](const std::string& why) {
     auto line = "synod: fatal error: " + why + "\n";
     std::ignore = ::write(STDERR_FILENO, line.data(), line.size());
@@ -172,11 +179,14 @@ cluster embedding::read(const std::filesystem::path& file, const std::filesystem
 }
 
 cluster embedding::file_of(const node_options& options) const {
-  auto is_alone = options.config_file.empty();
-  auto file = is_alone ? without_ports(1, {}, {}) : read(options.config_file, options.secret_file);
-  if (is_alone && !options.name.empty())
+  if (options.cluster && !options.config_file.empty())
+    throw start_error{"node_options: expected either `cluster` or `config_file`, found both", true};
+  auto file = is_alone(options) ? without_ports(1, {}, {})
+              : options.cluster ? checked(cluster_of(*options.cluster, *known_, options.secret_file))
+                                : read(options.config_file, options.secret_file);
+  if (is_alone(options) && !options.name.empty())
     file.nodes.front().name = options.name;
-  check_node(file, is_alone ? file.nodes.front().name : options.name, options.data_directory);
+  check_node(file, is_alone(options) ? file.nodes.front().name : options.name, options.data_directory);
   return file;
 }
 
@@ -209,6 +219,9 @@ void embedding::start(std::shared_ptr<const cluster> config, const std::function
   run([&] {
     probe_threads();
     process_ = std::make_unique<process>(*known_, config, hooks_.process_options);
+    if (options_.logger)
+      follows_level_.emplace(loop_scheduler::of(process_->system()).shared_watchdog(),
+                             std::bind_front(&named_loggers::follow_level, loggers_));
     if (hooks_.before_start)
       hooks_.before_start(*process_, *config);
     problem = start_nodes(*process_);
@@ -271,6 +284,7 @@ void embedding::stop() {
   is_stopping_ = true;
   {
     std::lock_guard stopping{process_mutex_};
+    follows_level_.reset(); // The check would keep the watchdog's thread alive.
     run([this] {
       if (process_ && !process_->stop()) { // The remaining actors still use these objects.
         static_cast<void>(process_.release());

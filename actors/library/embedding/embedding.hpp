@@ -3,7 +3,9 @@
 
 #include "synod/actors/library/call_queue.hpp"
 #include "synod/actors/library/embedding/local_cluster.hpp"
+#include "synod/actors/library/embedding/named_loggers.hpp"
 #include "synod/actors/library/embedding/program_hooks.hpp"
+#include "synod/actors/transport/watchdog.hpp"
 
 #include <shared_mutex>
 
@@ -11,6 +13,13 @@ namespace synod {
 
 /// Throws `problem` as a `start_error`, if it is an error.
 void throw_start_error(const caf::error& problem);
+/// Checks the options like a cluster file. An error names the field. `secret_file` may be empty.
+caf::expected<cluster> cluster_of(const cluster_options& options, const registry& known,
+                                  const std::filesystem::path& secret_file);
+/// Returns whether the node forms a cluster by itself, without ports.
+inline bool is_alone(const node_options& options) {
+  return options.config_file.empty() && !options.cluster;
+}
 /// Like `select_group`, but throws `start_error`.
 cluster selected_group(const cluster& file, std::optional<unsigned> group);
 /// The same, but also throws if the file does not give that group to the node.
@@ -35,7 +44,8 @@ public:
 
   /// Reads a cluster file, which may have groups. Throws `start_error`, also if the file selects another state machine.
   cluster read(const std::filesystem::path& file, const std::filesystem::path& secret_file = {}) const;
-  /// Returns the node's cluster file, or a cluster of one node if it has none. Throws `start_error`, also for `check_node`.
+  /// Returns the node's cluster, from its file or its options, or a cluster of one node. Throws `start_error`, also for
+  /// `check_node`.
   cluster file_of(const node_options& options) const;
   /// The same for `size` nodes in this process.
   cluster file_of(const local_cluster_options& options, size_t size) const;
@@ -81,6 +91,8 @@ private:
   std::unique_ptr<registry> known_;
   std::shared_ptr<const basic_machine> described_; // may be null
   embedding_options options_;
+  std::shared_ptr<named_loggers> loggers_ = std::make_shared<named_loggers>(logger_or_none(options_.logger));
+  std::optional<watchdog::check> follows_level_;
   program_hooks hooks_;
   bool is_program_; // one of Synod's own
   pid_t process_id_;

@@ -74,6 +74,12 @@ public:
   class member : public basic_member {
   public:
     typed_client<State> client() const { return {backend(), described()}; }
+    /// See `node::read_local`. Provisional: this may change in a minor release.
+    template <class Query>
+    future<local_result<result_of<State, Query>>> read_local(const Query& query,
+                                                             std::chrono::milliseconds max_age = no_timeout) const {
+      return local_reader<State>{local_backend(), described()}.read(query, max_age);
+    }
 
   private:
     friend local_cluster;

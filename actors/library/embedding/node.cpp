@@ -54,6 +54,14 @@ node_status basic_member::status() const {
   return administration::status(*process_, name_);
 }
 
+std::string basic_member::metrics() const {
+  return administration::metrics(*process_, name_);
+}
+
+std::string basic_member::lead() const {
+  return administration::lead(*process_, name_);
+}
+
 void basic_member::backup(const std::filesystem::path& file) const {
   administration::backup(*process_, name_, file);
 }
@@ -70,6 +78,10 @@ std::shared_ptr<call_backend> basic_member::backend() const {
   return process_->queue_of(name_);
 }
 
+std::shared_ptr<call_backend> basic_member::local_backend() const {
+  return process_->queue_of(name_)->local_reads();
+}
+
 std::shared_ptr<const basic_machine> basic_member::described() const {
   return process_->described();
 }
@@ -84,13 +96,12 @@ basic_node::basic_node(const registry* known, const basic_machine* described, no
   config_file_ = options.config_file;
   secret_file_ = options.secret_file;
   auto config = derived ? *derived : group_of_node(process_->file_of(options), options.name, options.group);
-  group_ = config.group;
   options.data_directory = directory_of(config, options.data_directory);
   process_->name_group_in_log(config);
   if (hooks && config.groups_in_process > 1) // The program continues with its other groups.
     process_->end_at_removal();
-  auto connects = !options.config_file.empty();
-  if (!connects)
+  connects_ = !is_alone(options);
+  if (!connects_)
     name_ = config.nodes.front().name;
   if (options.exports_state)
     std::_Exit(export_state(process_->known(), config, options.data_directory));
@@ -100,9 +111,10 @@ basic_node::basic_node(const registry* known, const basic_machine* described, no
     hooks->adjust(config);
   if (options.on_leader)
     process_->watch_leader(std::move(options.on_leader));
-  startup start{std::make_shared<const cluster>(std::move(config)), name_, options.data_directory};
+  config_ = std::make_shared<const cluster>(std::move(config));
+  startup start{config_, name_, options.data_directory};
   process_->start(start.config(), [&](process& running) {
-    auto problem = running.start(std::move(start), connects);
+    auto problem = running.start(std::move(start), connects_);
     return problem ? problem : running.publish();
   });
 }
@@ -124,9 +136,23 @@ void basic_node::stop() {
 std::string basic_node::apply() const try {
   if (config_file_.empty())
     throw not_performed{"this node has no cluster file"};
-  return administration::apply(*process_, name_, selected_group(process_->read(config_file_, secret_file_), group_));
+  return administration::apply(*process_, name_, selected_group(process_->read(config_file_, secret_file_), config_->group));
 } catch (const start_error& why) {
   throw not_performed{why.what()};
+}
+
+std::string basic_node::bootstrap() const {
+  if (!connects_)
+    throw not_performed{"a node without `cluster` or `config_file` creates its cluster by itself"};
+  if (config_->group) // An empty group of a used cluster must not start without its keys.
+    throw not_performed{"a cluster with groups needs synod-ctl init, which checks all groups"};
+  return administration::bootstrap(*process_, name_, *config_);
+}
+
+std::string basic_node::add_node(const cluster_node& added) const {
+  if (!connects_)
+    throw not_performed{"a node without `cluster` or `config_file` has no port for other nodes"};
+  return administration::add_node(*process_, name_, *config_, added);
 }
 
 std::string basic_node::remove_node(const std::string& name) const {

@@ -1,7 +1,8 @@
 // A node in the user's process.
 #pragma once
 
-#include "synod/actors/library/typed_client.hpp"
+#include "synod/actors/library/embedding/cluster_options.hpp"
+#include "synod/actors/library/local_result.hpp"
 #include "synod/actors/role/leader_info.hpp"
 
 #include <filesystem>
@@ -19,7 +20,8 @@ struct program_hooks;
 
 /// The options that `node` and `local_cluster` have in common.
 struct embedding_options {
-  /// Receives the log, also from the loop's thread, so its sinks should not block. Null: no log.
+  /// Receives the log, also from the loop's thread, so its sinks should not block. A change of its level applies within a second.
+  /// Null: no log.
   std::shared_ptr<spdlog::logger> logger{};
   /// Called after an error that the node cannot survive, such as a failed disk or an exception in a role. All roles have then
   /// stopped. The function runs in the loop's thread, and must not wait. Afterwards, calls fail and `node::wait` throws.
@@ -32,9 +34,10 @@ struct embedding_options {
 
 /// The options of a `node`.
 struct node_options : embedding_options {
-  /// The cluster file. If it names no state machine, the node's own applies. Empty: a cluster of one node, without ports.
+  /// The cluster file. If it names no state machine, the node's own applies. Empty, and without `cluster`: a cluster of one node,
+  /// without ports.
   std::filesystem::path config_file{};
-  std::string name{};                     ///< of this node in the cluster file
+  std::string name{};                     ///< of this node in the cluster file, or in `cluster`
   std::filesystem::path data_directory{}; ///< required; created if necessary
   std::filesystem::path secret_file{};    ///< overrides `secret-file` of the cluster file
   /// The node's constructor only writes a snapshot of its database for `synod-ctl restore`, and then exits the process.
@@ -49,6 +52,8 @@ struct node_options : embedding_options {
   /// The group to run, if the cluster file has groups. Its data is in the subdirectory of `data_directory` with that number.
   /// A `node` needs this option for such a file, and `node_groups` runs all groups of the node without it.
   std::optional<unsigned> group{};
+  /// Replaces `config_file`. Provisional: this may change in a minor release.
+  std::optional<cluster_options> cluster{};
 
   /// Reads --config-file, --node, --data-dir, --group, --secret-file, --export-state, --log-level and --log-json, as synod-node
   /// does. Without the last two, there is no log. After --help or a wrong option, prints a text and exits the process with status
@@ -65,6 +70,11 @@ struct node_status {
     std::vector<std::string> roles;
     bool is_connected; ///< with this node; true for this node itself
   };
+  /// A node that is connected with this one, and waits for `add_node`, or to replace the member of its name. Provisional.
+  struct joiner {
+    std::string name;
+    bool has_caught_up; ///< `add_node` waits for that
+  };
   /// A condition that needs an operator's attention.
   struct problem {
     std::string code; ///< as in the runbook; stays the same in later releases
@@ -78,6 +88,12 @@ struct node_status {
   unsigned failures_tolerated = 0;   ///< how many more nodes may fail before writes stop
   std::vector<member> members;       ///< sorted by name; empty until the node has found its cluster
   std::vector<problem> problems;     ///< of this node, its roles and its links
+  /// The next three members are provisional. The replica of this node has performed all slots below `slot`, which is 0 without a
+  /// state.
+  uint64_t slot = 0;
+  /// For how long most other replicas have been ahead, in steps of 200 ms. `nullopt` without a replica or a majority.
+  std::optional<std::chrono::milliseconds> lag{};
+  std::vector<joiner> joiners{}; ///< sorted by name
 };
 
 /// The functions that a `node` and the members of a `local_cluster` have in common. Any thread may call them. Those that wait
@@ -94,6 +110,13 @@ public:
 
   /// Waits only for this node, for at most 5 s. A node that does not answer in that time is not ready.
   node_status status() const;
+  /// Returns the text that an HTTP port serves at /metrics, for Prometheus. Needs no port, and waits like `status`. Throws
+  /// `not_performed` if the node does not answer. Provisional: this may change in a minor release.
+  std::string metrics() const;
+  /// Makes this node the leader, like `synod-ctl move-leader`. Waits, and returns a description. Throws `not_performed` if the
+  /// node has no leader role or lags, and `outcome_unknown` after the client's timeout. Provisional: this may change in a minor
+  /// release.
+  std::string lead() const;
 
   /// Writes a new file with every write that was acknowledged before the call, like `synod-ctl backup`. Waits until the file is
   /// verified and synced. Needs a replica on this node, and a majority. Otherwise throws `not_performed`, and leaves no file.
@@ -112,6 +135,7 @@ protected:
   friend class basic_node_groups;
   basic_member(std::shared_ptr<embedding> process, std::string name) : process_{std::move(process)}, name_{std::move(name)} {}
   std::shared_ptr<call_backend> backend() const;
+  std::shared_ptr<call_backend> local_backend() const;
   std::shared_ptr<const basic_machine> described() const;
 
   std::shared_ptr<embedding> process_;
@@ -141,17 +165,31 @@ public:
   /// run. Waits, and returns a description. Throws `not_performed` if the file or the next change is refused; earlier changes
   /// remain. Throws `outcome_unknown` after the client's timeout; another call continues.
   std::string apply() const;
+  /// Creates a new cluster from all listed nodes, which must run with empty directories and equal lists, like `synod-ctl init`.
+  /// Waits until they serve writes, and returns a description.
+  ///
+  /// **Call it only on an operator's order, and never at each start.** A node that has lost its directory would otherwise create
+  /// a second, empty cluster, and acknowledge writes there.
+  ///
+  /// Throws `not_performed` if a listed node belongs or has belonged to a cluster, so also for a second call, and if the cluster
+  /// has groups. Throws `outcome_unknown` after the client's timeout. Provisional: this may change in a minor release.
+  std::string bootstrap() const;
+  /// Adds a running node, or moves or replaces the member of that name. This node must be a member with a replica. The new node
+  /// must have started with an empty directory, and must list a member. Waits, returns and throws like `apply`. With groups,
+  /// `added.address` is that of group 0. Provisional: this may change in a minor release.
+  std::string add_node(const cluster_node& added) const;
   /// Removes a member, like `synod-ctl remove-node`. Waits, returns and throws like `apply`.
   std::string remove_node(const std::string& name) const;
 
 private:
   std::filesystem::path config_file_;
   std::filesystem::path secret_file_;
-  std::optional<unsigned> group_;
+  std::shared_ptr<const cluster> config_;
+  bool connects_ = false;
 };
 
 /// A node of a cluster, in the caller's process. The constructor needs no other node, so one thread can start several. Calls wait
-/// for a majority, and in a new cluster until all nodes have started once. The destructor calls `stop`.
+/// for a majority, and in a new cluster for its bootstrap. The destructor calls `stop`.
 ///
 /// With an empty or unusable data directory, the roles start after the constructor has returned. Their errors go to `on_fatal`.
 ///
@@ -178,6 +216,19 @@ public:
 
   /// Returns a client that prefers this node's replica. All clients of a node share one session and its limits.
   typed_client<State> client() const { return {backend(), described()}; }
+
+  /// Runs a `query` on this node's replica, and asks no other node. **The result may be outdated**, and may lack the caller's own
+  /// latest write. Its `age` says by how much at most: about 200 ms, and growing while the node lags or has no majority.
+  /// A later local read of this node never has an earlier state, also after a restart.
+  ///
+  /// The future has `not_performed` if the age exceeds `max_age`, or if the node has no replica. Likewise if that replica is
+  /// quarantined, loads its state, or has not reached a majority since its start. The other errors and the timeout are those of
+  /// `typed_client::call`. Provisional: this may change in a minor release.
+  template <class Query>
+  future<local_result<result_of<State, Query>>> read_local(const Query& query,
+                                                           std::chrono::milliseconds max_age = no_timeout) const {
+    return local_reader<State>{local_backend(), described()}.read(query, max_age);
+  }
 };
 
 } // namespace synod

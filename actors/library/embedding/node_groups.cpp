@@ -127,7 +127,7 @@ public:
 
 private:
   std::vector<unsigned> choose_hosted_groups() const {
-    auto& self = options_.config_file.empty() ? file_.nodes.front() : *file_.find(options_.name);
+    auto& self = is_alone(options_) ? file_.nodes.front() : *file_.find(options_.name);
     if (options_.group)
       return {group_of_node(file_, self.name, options_.group).group.value_or(0)};
     std::vector<unsigned> local;

@@ -5,6 +5,7 @@
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
+#include "synod/actors/transport/loop_scheduler.hpp"
 
 #include <unistd.h>
 
@@ -46,8 +47,11 @@ public:
   outside_client(const cluster& config, const basic_machine* described, const connect_options& options,
                  std::function<void(const caf::error&)> on_outcome, std::function<void(bool)> on_contact)
     : log_{logger_or_none(options.logger)} {
-    if (config.group)
-      log_ = log_->clone(fmt::format("{}/{}", log_->name(), *config.group));
+    if (config.group) {
+      auto loggers = std::make_shared<named_loggers>(log_);
+      log_ = loggers->get(fmt::format("{}/{}", log_->name(), *config.group));
+      follows_level_.emplace(loop_scheduler::of(system_).shared_watchdog(), [loggers] { loggers->follow_level(); });
+    }
     loop_scheduler::of(system_).on_warning([log = log_](const std::string& what) { log->warn("{}", what); });
     queue = std::make_shared<call_queue>(options.client, log_);
     caller_ = queue->attach(std::make_shared<outside_environment>(system_, log_), config, 0);
@@ -73,6 +77,7 @@ private:
   caf::actor_system system_{settings_};
   caf::actor caller_;
   caf::actor finder_;
+  std::optional<watchdog::check> follows_level_;
 
 public:
   std::shared_ptr<call_queue> queue;

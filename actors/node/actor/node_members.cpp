@@ -80,7 +80,7 @@ message<schema::ChangeState> node_members::on_change(const message<schema::Chang
   awaited_until_ = step.reply->getOutcome() == outcome::WAITS ? actor_.clock().now() + change_poll_timeout : actor_.clock().now();
   if (step.reply->getConfiguration() != requested->getPrevious().getConfiguration()
       || cluster_version::of(*step.reply) != cluster_version::of(requested->getPrevious()))
-    options_.log->info("request of synod-ctl: {}", step.reply->getText().cStr());
+    options_.log->info("request of an operator: {}", step.reply->getText().cStr());
   if (!step.to_send.empty())
     caf::anon_send(role(requested->isMoveLeader() ? "leader" : "replica"), std::move(step.to_send));
   if (step.reply->getOutcome() == outcome::REFUSED)

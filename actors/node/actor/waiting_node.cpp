@@ -34,7 +34,8 @@ public:
       [this](status_atom) { return status(); },
       [this](explain_atom, uint64_t) { return status(); },
       [](peers_atom) { return std::vector<caf::strong_actor_ptr>{}; },
-      [this](const message<schema::Hello>&, const std::vector<caf::strong_actor_ptr>&) {
+      [this](const message<schema::Hello>& hello, const std::vector<caf::strong_actor_ptr>&) {
+        note_caller(*hello);
         return runtime_failure(rule_.reason());
       },
       [this](const message<schema::Change>& requested) { return on_change(*requested); },
@@ -51,6 +52,7 @@ private:
   static constexpr std::chrono::seconds repeat_warning_after{60};
   /// A permission that outlived synod-ctl init could bootstrap a cluster much later, when other nodes have lost their volumes.
   static constexpr std::chrono::seconds permission_lifetime{5};
+  static constexpr std::chrono::seconds caller_lifetime{15}; // Members dial more often.
 
   message<schema::ChangeState> on_change(schema::Change::Reader requested) {
     if (requested.isBootstrap()) {
@@ -60,6 +62,15 @@ private:
     builder<schema::ChangeState> waits;
     waits->setText(rule_.reason());
     return waits.finish();
+  }
+
+  /// A program's list may name only its own node. A member that dials this address then is the only sign of a lost directory.
+  void note_caller(schema::Hello::Reader hello) {
+    auto& own = rule_.own().file;
+    if (!own.is_from_program || hello.getClusterId() == 0 || hello.getCluster() != own.name.c_str())
+      return;
+    caller_ = fmt::format("node {} at {}:{}", hello.getNode().cStr(), hello.getHost().cStr(), hello.getPort());
+    caller_expires_at_ = clock().now() + caller_lifetime;
   }
 
   void expire_permission() { rule_.permit_bootstrap(clock().now() < permitted_until_); }
@@ -139,6 +150,10 @@ private:
     status_entries entries;
     entries.flag("ready", false, "Whether this node can serve reads now (/readyz)");
     entries.problem("waiting", true, "this node is " + rule_.reason());
+    entries.problem(known_to_cluster_code, clock().now() < caller_expires_at_,
+                    caller_
+                      + " runs this cluster, and expects a member at this address; add it to cluster_options::nodes, and "
+                        "do not call bootstrap()");
     entries.write("node", built->initOwn(1)[0]);
     collect_problems(*built);
     return built.finish();
@@ -152,6 +167,8 @@ private:
   caf::actor_clock::time_point started_at_ = clock().now();
   caf::actor_clock::time_point logged_at_ = started_at_;
   caf::actor_clock::time_point permitted_until_{};
+  std::string caller_; // the latest member that has dialled this node
+  caf::actor_clock::time_point caller_expires_at_{};
   bool has_found_ = false;
   std::string logged_ = rule_.reason();
 };

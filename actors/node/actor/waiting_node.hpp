@@ -7,6 +7,9 @@
 
 namespace synod {
 
+/// The problem of a waiting node that a member of its cluster dials. Such a node must not bootstrap.
+constexpr const char* known_to_cluster_code = "known-to-cluster";
+
 struct waiting_options {
   admission rule;
   link_table::transport links;

@@ -36,6 +36,12 @@ public:
     result_.state_machine = known.default_machine();
   }
 
+  reader(const registry& known, program_input given) : reader{"", known, std::move(given.secret_file)} {
+    field_in_line_ = std::move(given.field_in_line);
+    result_.secrets = std::move(given.secrets);
+    result_.is_from_program = true;
+  }
+
   caf::expected<cluster> read(std::string_view text) {
     try {
       if (text.find_first_not_of(" \t\r\n") == text.npos)
@@ -59,7 +65,11 @@ public:
 private:
   caf::error error(const toml::source_region& where, const std::string& what) const {
     auto line = where.begin.line ? ":" + std::to_string(where.begin.line) : std::string{};
-    return caf::make_error(caf::sec::invalid_argument, file_ + line + ": " + what);
+    return invalid_input((field_in_line_ ? field_in_line_(where.begin.line) : file_ + line) + ": " + what);
+  }
+
+  std::string name_of_line(toml::source_index line) const {
+    return field_in_line_ ? field_in_line_(line) : fmt::format("line {}", line);
   }
 
   [[noreturn]] void refuse(const toml::source_region& where, const std::string& what) const { throw error(where, what); }
@@ -368,10 +378,10 @@ private:
       if (!table.contains(needed))
         refuse(table.source(), std::string{"a [[node]] without '"} + needed + "'");
     auto line_of = [this](const node_description& known) {
-      return std::to_string(node_lines_[static_cast<size_t>(&known - result_.nodes.data())].begin.line);
+      return name_of_line(node_lines_[static_cast<size_t>(&known - result_.nodes.data())].begin.line);
     };
     if (auto* other = result_.find(node.name))
-      refuse(table.source(), "node '" + node.name + "' is a duplicate: first defined in line " + line_of(*other));
+      refuse(table.source(), "node '" + node.name + "' is a duplicate: first defined in " + line_of(*other));
     node.id = id_of_name(node.name);
     while (result_.find(node.id))
       ++node.id;
@@ -456,8 +466,9 @@ private:
     auto line = value.source().begin.line;
     auto [taken, fresh] = used_addresses_.try_emplace(address_key(description, where), address_use{node, key, line});
     if (!fresh && where.port != 0) // Port 0 selects any free port.
-      refuse(value.source(), fmt::format("key '{}': node '{}' has the {} of node '{}' in line {}, {}: expected a unique address",
-                                         key, node, taken->second.key, taken->second.node, taken->second.line, taken->first));
+      refuse(value.source(),
+             fmt::format("key '{}': node '{}' has the {} of node '{}' in {}, {}: expected a unique address", key, node,
+                         taken->second.key, taken->second.node, name_of_line(taken->second.line), taken->first));
   }
 
   void read_roles(const toml::node& value, node_description& node) {
@@ -538,8 +549,8 @@ private:
                      + (role == std::string{"acceptor"} ? "there would be no majority of acceptors"
                                                         : "nothing would be decided or performed"));
     if (result_.secrets.empty())
-      refuse_if_exposed("address",
-                        "the cluster has no secret: expected a loopback address, or a secret-file (synod-ctl make-secret)");
+      refuse_if_exposed("address", std::string{"the cluster has no secret: expected a loopback address, or "}
+                                     + (field_in_line_ ? "cluster_options::secrets" : "a secret-file (synod-ctl make-secret)"));
     if (!result_.allow_plain_traffic && (result_.users_file.empty() || !result_.resp_tls))
       refuse_if_exposed("clients",
                         std::string{result_.users_file.empty() ? "clients need no password" : "passwords are not encrypted"}
@@ -560,7 +571,8 @@ private:
 
   std::string file_;
   const registry& known_;
-  std::filesystem::path secret_file_; // overrides the key `secret-file`; may be empty
+  std::filesystem::path secret_file_;                     // overrides the key `secret-file`; may be empty
+  std::function<std::string(size_t line)> field_in_line_; // empty for a file
   std::vector<std::string> node_keys_{"name", "address", "listen", "http", "roles", "groups", "leads"};
   std::vector<std::pair<std::string, port_spec>> ports_; // with the names of their roles
   cluster result_;
@@ -573,6 +585,10 @@ private:
 
 caf::expected<cluster> parse_cluster(std::string_view text, const std::string& name, const registry& known) {
   return reader{name, known, {}}.read(text);
+}
+
+caf::expected<cluster> parse_cluster(std::string_view text, const registry& known, program_input given) {
+  return reader{known, std::move(given)}.read(text);
 }
 
 caf::expected<cluster> read_cluster(const std::filesystem::path& file, const registry& known,

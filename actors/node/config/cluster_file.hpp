@@ -17,6 +17,15 @@ caf::expected<cluster> read_cluster(const std::filesystem::path& file, const reg
 /// Like `read_cluster`, but parses `text`. Errors use `name` as the file name.
 caf::expected<cluster> parse_cluster(std::string_view text, const std::string& name, const registry& known);
 
+/// The input of a program in addition to the text of its cluster.
+struct program_input {
+  std::vector<std::string> secrets;
+  std::filesystem::path secret_file;
+  std::function<std::string(size_t line)> field_in_line; ///< for errors; the line is 0 for the cluster as a whole
+};
+/// Like `read_cluster`, for a text that a program has generated. Sets `cluster::is_from_program`.
+caf::expected<cluster> parse_cluster(std::string_view text, const registry& known, program_input given);
+
 /// Returns synod-dev's default cluster: `count` nodes with all built-in roles and consecutive RESP ports from `first_port`.
 cluster dev_cluster(size_t count, uint16_t first_port, const registry& known);
 

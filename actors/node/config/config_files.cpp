@@ -87,6 +87,22 @@ caf::expected<std::vector<std::string>> read_secrets(const std::filesystem::path
   return secrets;
 }
 
+caf::error check_secrets(const std::vector<std::string>& secrets, const std::string& name) {
+  if (secrets.size() > max_secrets)
+    return bad_config_file(name, fmt::format("expected at most {} secrets, found {}", max_secrets, secrets.size()));
+  auto is_space = [](char letter) { return std::string_view{" \t\r\v\f"}.find(letter) != std::string_view::npos; };
+  for (size_t i = 0; auto& secret : secrets) {
+    auto field = fmt::format("{}[{}]", name, i++);
+    if (secret.size() < min_secret_bytes || secret.size() > max_secret_bytes)
+      return bad_config_file(field,
+                             fmt::format("expected {} to {} bytes, found {}", min_secret_bytes, max_secret_bytes, secret.size()));
+    if (secret.find('\n') != secret.npos || is_space(secret.front()) || is_space(secret.back()) || secret.front() == '#')
+      return bad_config_file(field, "expected a text that a secret file could hold for synod-ctl: one line, without white space "
+                                    "at its ends, and without '#' at its start");
+  }
+  return {};
+}
+
 void forbid_core_dumps() {
   rlimit limit{};
   if (::getrlimit(RLIMIT_CORE, &limit) == 0) {

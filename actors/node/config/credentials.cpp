@@ -72,6 +72,8 @@ credentials::credentials(std::shared_ptr<const cluster> config, std::shared_ptr<
 
 caf::error credentials::load(bool needs_users, bool needs_certificate) {
   sources_.push_back({"secret-file", {config_->secret_file}, &credentials::load_secrets});
+  if (config_->secret_file.empty() && !config_->secrets.empty()) // A program has given them.
+    sources_.back().id = secret_ids();
   if (needs_users)
     sources_.push_back({"users-file", {config_->users_file}, &credentials::load_users});
   if (auto tls = config_->resp_tls.value_or(tls_files{}); needs_certificate)
@@ -144,6 +146,10 @@ caf::expected<std::string> credentials::load_secrets() {
   if (!secrets)
     return secrets.error();
   keys_->replace(*secrets);
+  return secret_ids();
+}
+
+std::string credentials::secret_ids() const {
   std::string ids;
   for (auto& id : keys_->ids())
     ids += (ids.empty() ? "" : ",") + short_id(id);

@@ -66,6 +66,7 @@ private:
 
   void reload(source& from, bool is_forced);
   caf::expected<std::string> load_secrets();
+  std::string secret_ids() const;
   caf::expected<std::string> load_users();
   caf::expected<std::string> load_client_tls();
   void check_expiry();

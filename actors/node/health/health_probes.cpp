@@ -254,8 +254,9 @@ std::string health_probes::why_no_reads(const configuration& members, time_point
     return "stopping: the node was asked to stop";
   if (!members.find(self_.id) && self_.has_paxos_role())
     return members.has_removed(self_.id) ? "removed: the node is no longer a member"
-           : members.find(self_.name)    ? "joining: the node waits to replace the member of its name"
-                                         : "joining: the node becomes a member with synod-ctl apply";
+           : members.find(self_.name)
+             ? "joining: the node waits to replace the member of its name"
+             : "joining: the node becomes a member with synod-ctl apply, or with add_node() in a program";
   if (auto local = replicas_.find(self_.id);
       local != replicas_.end() && local->second.condition == schema::ReplicaCondition::LOADING)
     return fmt::format("loading: the replica has read {} % of its snapshot", local->second.report->getLoadedPercent());

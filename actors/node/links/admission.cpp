@@ -147,8 +147,10 @@ std::optional<initial_cluster> admission::try_to_join(const answers& all) {
                                     : "waiting for a running node of the cluster, because its data directory is empty");
   if (running.empty()) {
     reason_ += is_new() && !names_cluster(all)
-                 ? ". If the cluster had data, list its running members in the cluster file, start the nodes with their volumes, "
-                   "or run synod-ctl restore. Only if it has never had any data, run synod-ctl init"
+                 ? fmt::format(". If the cluster had data, list its running members in {}, start the nodes with their volumes, "
+                               "or run synod-ctl restore. Only if it has never had any data, {}",
+                               own_.file.is_from_program ? "cluster_options::nodes" : "the cluster file",
+                               own_.file.is_from_program ? "call bootstrap()" : "run synod-ctl init")
                  : ". Start the nodes that have their data; if a majority has lost it, run synod-ctl restore";
     return std::nullopt;
   }

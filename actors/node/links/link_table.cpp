@@ -232,13 +232,17 @@ std::vector<node_id> link_table::report_absent(time_point now) {
 }
 
 void link_table::describe(schema::NodeStatus::Builder status, status_entries& entries, time_point now) const {
-  std::vector<const peer_link*> shown;
+  std::vector<node_id> shown;
   for (auto& [other, link] : links_)
     if (link.connection() || members_.is_member(other))
-      shown.push_back(&link);
+      shown.push_back(other);
   auto connections = status.initConnections(static_cast<unsigned>(shown.size()));
   for (unsigned i = 0; i < connections.size(); ++i) {
-    auto& link = *shown[i];
+    auto& link = links_.at(shown[i]);
+    if (auto* up = link.connection(); up && up->is_joiner && !members_.is_member(shown[i]) && !members_.was_removed(shown[i])) {
+      connections[i].setJoiner(link.name);
+      connections[i].setHasCaughtUp(link.has_caught_up || std::ranges::count(up->roles, "replica") == 0);
+    }
     auto is_namesake = link.connection() && link.connection()->is_joiner && members_.all().latest().find(link.name);
     connections[i].setNode(link.name + (is_namesake ? "(not-a-member)" : ""));
     connections[i].setFailure(link.failure);

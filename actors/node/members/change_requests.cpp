@@ -124,7 +124,7 @@ change_step change_answer::make() {
   else if (request_.isMoveLeader())
     move_leader();
   else if (!node_.self.has("replica"))
-    finish(outcome::REFUSED, "this node has no replica: choose another node (--node)");
+    finish(outcome::REFUSED, "this node has no replica: choose another node (with synod-ctl: --node)");
   else if (request_.isRaiseVersion())
     raise_version();
   else if (request_.isReleaseEngine())
@@ -224,7 +224,7 @@ void change_answer::remove(const std::string& name) {
 
 void change_answer::propose(const configuration& next, const std::string& purpose) {
   if (!node_.members.is_member(node_.self.id))
-    return finish(outcome::REFUSED, "this node is not a member: choose another node (--node)");
+    return finish(outcome::REFUSED, "this node is not a member: choose another node (with synod-ctl: --node)");
   auto refusal = refusal_of(next, node_, active_since());
   if (!refusal) {
     proposed_ = next.number();
@@ -288,7 +288,7 @@ void change_answer::move_leader() {
 
 void change_answer::release_engine() {
   if (!node_.members.is_member(node_.self.id))
-    return finish(outcome::REFUSED, "this node is not a member: choose another node (--node)");
+    return finish(outcome::REFUSED, "this node is not a member: choose another node (with synod-ctl: --node)");
   if (node_.engine == 0)
     return finish(outcome::REFUSED, "the state machine has no engine, such as SQLite, whose version the cluster fixes");
   if (!confirm_members())
@@ -340,7 +340,7 @@ void change_answer::propose_engine(engine_version wanted) {
 /// moment. Every poll repeats the checks, so that a replica that goes back meanwhile stops further proposals.
 void change_answer::raise_version() {
   if (!node_.members.is_member(node_.self.id))
-    return finish(outcome::REFUSED, "this node is not a member: choose another node (--node)");
+    return finish(outcome::REFUSED, "this node is not a member: choose another node (with synod-ctl: --node)");
   if (!resume_engine())
     return;
   auto& members = node_.latest();

@@ -211,6 +211,8 @@ std::vector<std::string> membership::address_mismatches(const cluster& file, nod
 }
 
 std::optional<std::string> membership::contradiction(const cluster& file) const {
+  if (file.is_from_program)
+    return std::nullopt;
   auto& now = all_.latest();
   for (auto& node : file.nodes)
     if (node.has_paxos_role() && !now.find(node.name))

@@ -5,22 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include <thread>
-
 namespace synod::embedding_test {
-
-namespace {
-
-/// Polls, because a node has no event for a change of its status.
-node_status status_when(const basic_member& asked, const std::function<bool(const node_status&)>& holds) {
-  for (auto end = std::chrono::steady_clock::now() + patience;; std::this_thread::sleep_for(20ms)) {
-    if (auto status = asked.status(); holds(status))
-      return status;
-    REQUIRE(std::chrono::steady_clock::now() < end);
-  }
-}
-
-} // namespace
 
 TEST_CASE("the status of a node follows the bootstrap and the loss of a peer") {
   cluster_on_ports cluster{"ab"};

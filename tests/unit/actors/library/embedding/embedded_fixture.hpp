@@ -13,6 +13,7 @@
 
 #include <fstream>
 #include <future>
+#include <thread>
 
 namespace synod::embedding_test {
 
@@ -52,12 +53,26 @@ Result awaited(std::promise<Result>& promise) {
   return result.get();
 }
 
+/// Polls, because a node has no event for a change of its status.
+inline node_status status_when(const basic_member& asked, const std::function<bool(const node_status&)>& holds) {
+  for (auto end = std::chrono::steady_clock::now() + patience;; std::this_thread::sleep_for(20ms)) {
+    if (auto status = asked.status(); holds(status))
+      return status;
+    if (std::chrono::steady_clock::now() >= end)
+      throw std::runtime_error{"the awaited status has not appeared: " + asked.status().why_not_ready};
+  }
+}
+
 /// Collects log lines from all threads.
 class awaited_log : public spdlog::sinks::base_sink<std::mutex> {
 public:
   bool awaits(const std::string& part) {
     std::unique_lock guard{mutex_};
     return added_.wait_for(guard, patience, [&] { return text_.find(part) != text_.npos; });
+  }
+  bool has(const std::string& part) {
+    std::lock_guard guard{mutex_};
+    return text_.find(part) != text_.npos;
   }
 
 private:

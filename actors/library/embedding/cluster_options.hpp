@@ -1,0 +1,32 @@
+// A cluster that a program describes in code.
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace synod {
+
+/// A node of a `cluster_options`. Provisional: this may change in a minor release.
+struct cluster_node {
+  std::string name;    ///< 1 to 64 letters, digits, '-', '_' and '.'
+  std::string address; ///< HOST:PORT, at which other nodes reach it
+  std::vector<std::string> roles{"replica", "leader", "acceptor"};
+  std::string listen{}; ///< HOST or HOST:PORT to bind instead of `address`; may be a wildcard
+};
+
+/// Replaces the cluster file and the secret file. Provisional: this may change in a minor release.
+struct cluster_options {
+  std::string name;
+  /// Only a way to find the cluster, because a data directory knows its members. A node lists itself. While its directory may be
+  /// empty, it also lists a running member. The listed nodes together need each role of Paxos. `basic_node::bootstrap` makes them
+  /// the first members.
+  std::vector<cluster_node> nodes;
+  /// Each is like a line of a secret file, with 16 to 1024 bytes. Required unless all addresses are on the loopback.
+  std::vector<std::string> secrets{};
+  std::string settings{}; ///< any other keys and tables of the cluster file, in TOML
+};
+
+/// Returns a cluster file without `secrets`. For `synod-ctl`, `settings` must have the keys `secret-file` and `state-machine`.
+std::string to_string(const cluster_options& options);
+
+} // namespace synod
