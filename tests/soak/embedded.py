@@ -1,7 +1,7 @@
 """The soak test's mode for programs that embed Synod. The seed selects the program's features and the faults.
 
-A run fails if an acknowledged write is missing or repeated, a read is stale, replicas differ, a node exits without a cause, or
-service does not return by itself."""
+A run fails if an acknowledged write is missing or repeated, a read is staler than it claims, replicas differ, a node exits without
+a cause, or service does not return by itself."""
 
 import random
 
@@ -41,7 +41,11 @@ def soak(cluster, seed, minutes):
 
 def bootstrap(cluster, clients):
     cluster.start(*cluster.layout)
-    cluster.must("init")
+    if cluster.features.in_code:
+        outcome, text, *_ = clients.call(cluster.hosts_of(0)[0], 0, "bootstrap")
+        check(outcome == "done", "bootstrap() has failed: " + text)
+    else:
+        cluster.must("init")
     cluster.start(OUTSIDE)
     for group in range(cluster.count):
         outcome, text, *_ = clients.call(OUTSIDE, group, "setup")

@@ -18,6 +18,7 @@ CALL_LIMIT = 90  # seconds; the library's timeout is 10 s, and a stopped process
 THINK_TIME = 0.1  # the mean seconds between two calls of a client
 LARGE_SHARE, LARGE_BYTES = 0.1, 20_000  # Such writes take the relays, and cause snapshots.
 SLOW_SHARE, SLOW_STEPS = 0.05, 100_000  # Such queries take about 20 ms, so they run in parallel.
+LOCAL_SHARE = 0.4  # of the reads
 
 
 class Clients:
@@ -27,6 +28,7 @@ class Clients:
         self.history = collections.defaultdict(list)  # by group and key
         self.writes = collections.Counter()  # by group
         self.counts = collections.Counter()  # by outcome
+        self.lengths = collections.Counter()  # of the longest local read, by node, group and key
 
     def spawn(self, load, seed):
         for name, number in itertools.product([*self.cluster.hosts, OUTSIDE], range(2)):
@@ -40,7 +42,8 @@ class Clients:
             if rng.random() < 0.5:
                 self.append(name, group, LARGE_BYTES if rng.random() < LARGE_SHARE else 0)
             else:
-                self.read(name, group, self.key(group), SLOW_STEPS if rng.random() < SLOW_SHARE else 0)
+                read = self.read_locally if name != OUTSIDE and rng.random() < LOCAL_SHARE else self.read
+                read(name, group, self.key(group), SLOW_STEPS if rng.random() < SLOW_SHARE else 0)
 
     def key(self, group):
         return "list%d" % (self.writes[group] // ITEMS_PER_LIST)
@@ -82,6 +85,21 @@ class Clients:
                 self.history[group, key].append(Operation("%s at %d" % (name, start), start, end, None, tuple(text.split())))
         return outcome == "done"
 
+    def read_locally(self, name, group, key, steps):
+        """A local read must be like a linearizable one that has started its age earlier."""
+        lengths = self.lengths  # A restore replaces this object.
+        earlier_length = lengths[name, group, key]
+        outcome, text, start, end = self.call(name, group, "local-items", key, "-", steps)
+        if outcome != "done":
+            return
+        age_ms, *items = text.split()
+        check(len(items) >= earlier_length, "a local read of %s at %s has gone back in time" % (key, name))
+        with self.lock:
+            self.counts["local reads" if int(age_ms) < 2000 else "local reads older than 2 s"] += 1
+            lengths[name, group, key] = max(lengths[name, group, key], len(items))
+            described = "%s locally at %d, with an age of %s ms" % (name, start, age_ms)
+            self.history[group, key].append(Operation(described, start - int(age_ms) * 1_000_000, end, None, tuple(items)))
+
     def await_service(self, limit):
         """Returns how long it took until each process could do a large write and a slow read in each group."""
         begin = time.monotonic()
@@ -105,6 +123,7 @@ class Clients:
         """A backup may lack each write that had not returned at its start. Call this while no process runs."""
         self.check()
         with self.lock:
+            self.lengths = collections.Counter()
             for operations in self.history.values():
                 operations[:] = [
                     each if each.end < moment else Operation(each.client, each.call, UNKNOWN, each.wrote)

@@ -51,13 +51,15 @@ class Program:
     leases: bool
     parallel_queries: bool
     own_handler: bool
+    in_code: bool  # The nodes have no cluster file, and change their members themselves.
 
     @classmethod
     def draw(cls, rng):
         machine = rng.choice(("typed", "blocking", "sqlite", "sqlite"))
         groups, (replicas, witnesses) = rng.choice((1, 2, 4)), rng.choice(((3, 0), (3, 0), (2, 1), (3, 2)))
         relays, leases, readers, own_handler = (rng.random() < 0.5 for _ in range(4))
-        return cls(machine, groups, replicas, witnesses, relays, leases, readers and machine == "sqlite", own_handler)
+        in_code = groups == 1 and rng.random() < 0.75
+        return cls(machine, groups, replicas, witnesses, relays, leases, readers and machine == "sqlite", own_handler, in_code)
 
     def __str__(self):
         return " ".join("%s=%s" % each for each in dataclasses.asdict(self).items())
@@ -110,12 +112,14 @@ class EmbeddedCluster(Groups):
         self.releases = dict.fromkeys([*self.hosts, OUTSIDE], 1)
         self.small_hosts = set()
         self.may_exit = set()  # the nodes that the current faults may end
+        self.known_members = set()  # the nodes whose directories are certainly those of members
+        self.secret_text = ctl("make-secret").strip()
         self.namespaces = contextlib.ExitStack()
         self.loopback = self.namespaces.enter_context(Loopback())
         self.shared_memory = self.namespaces.enter_context(tempfile.TemporaryDirectory(prefix="synod-soak-", dir="/dev/shm"))
         extra = OPTIONS + ('[leader]\nlease = "500ms"\n' if program.leases else "")
         super().__init__(
-            program.groups, "", program="soak-node", state_machine="lists", top=TOP, extra=extra, secret=ctl("make-secret")
+            program.groups, "", program="soak-node", state_machine="lists", top=TOP, extra=extra, secret=self.secret_text
         )
         lacks = {group: self.full_hosts[-1 - group % len(self.full_hosts)] for group in range(self.count)}
         self.place(**{host: [group for group in lacks if lacks[group] != host] for host in self.hosts})
@@ -188,7 +192,13 @@ class EmbeddedCluster(Groups):
         }
 
     def node_command(self, name, config=None):
-        return [self.program, "client", self.config] if name == OUTSIDE else super().node_command(name, config)
+        if name == OUTSIDE:
+            return [self.program, "client", self.config]
+        if not self.features.in_code:
+            return super().node_command(name, config)
+        listed = [name] if name in self.known_members and name in self.full_hosts else self.layout
+        nodes = [word for each in listed for word in (each, self.peer_address(each), ",".join(self.layout[each]))]
+        return [self.program, "in-code", name, self.data(name), self.secret_text, TOP + self.extra, *nodes]
 
     def start(self, *names):
         """Does not wait, because a bad command may end a node before it is ready."""

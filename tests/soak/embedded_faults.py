@@ -29,6 +29,13 @@ class EmbeddedFault(Fault):
                 return
         self.cluster.must(*words)
 
+    def operate_in_code(self, node, *words):
+        """Like `operate`, but the node's program makes the call."""
+        deadline = time.monotonic() + FAILURE_LIMIT
+        while (answer := self.clients.call(node, 0, *words))[0] != "done":
+            check(self.cluster.may_exit and time.monotonic() < deadline, "%s at node %s: %s" % (words, node, answer[1]))
+            time.sleep(0.5)
+
     def restart(self, node):
         self.cluster.must("ok-to-stop", "--wait", node)
         status = self.cluster.terminate(node, START_LIMIT)
@@ -70,6 +77,7 @@ class Wipe(EmbeddedFault):
     def begin(self):
         (node,) = self.nodes
         self.cluster.kill(node)
+        self.cluster.known_members.discard(node)
         group = self.cluster.data(node, self.rng.choice(self.cluster.groups[node]))
         has_database = self.cluster.features.machine == "sqlite" and node not in self.cluster.witnesses
         shutil.rmtree(self.rng.choice([self.cluster.data(node), group, group + "/replica/state" if has_database else group]))
@@ -134,8 +142,14 @@ class Move(EmbeddedFault):
         left = [each for each in cluster.groups[old] if each != self.group]
         if self.is_dead:
             cluster.place(**{old: left})
-        self.operate(*cluster.select(self.group), "apply")
-        self.operate(*cluster.select(self.group), "remove-node", old)
+        if cluster.features.in_code:
+            member = next(each for each in cluster.hosts_of(0) if each not in (old, self.new))
+            described = "%s/%s" % (cluster.peer_address(self.new), ",".join(cluster.layout[self.new]))
+            self.operate_in_code(member, "add-node", self.new, described)
+            self.operate_in_code(member, "remove-node", old)
+        else:
+            self.operate(*cluster.select(self.group), "apply")
+            self.operate(*cluster.select(self.group), "remove-node", old)
         if not self.is_dead and not left:
             wait_until(lambda: cluster.processes[old].poll() == 0, "the removed node %s exits with status 0" % old, START_LIMIT)
             cluster.kill(old)
@@ -176,6 +190,7 @@ class Restore(EmbeddedFault):
     def stop_all(self):
         """Returns the directory to which the data directories have moved."""
         self.cluster.kill(*self.cluster.processes)
+        self.cluster.known_members = set()
         aside = tempfile.mkdtemp(prefix="restored-", dir=self.cluster.dir)
         for node in self.nodes:
             shutil.move(self.cluster.data(node), os.path.join(aside, node))
@@ -306,5 +321,6 @@ class EmbeddedNemesis(Nemesis):
             self.cluster.await_health()
         self.cluster.must("compare-states")  # The next fault could overwrite a difference.
         self.cluster.may_exit, self.had_full_disk = set(), False
+        self.cluster.known_members = set(self.cluster.layout)
         self.clients.check()
         return seconds

@@ -1,5 +1,6 @@
 // The program of `tests/soak/run --embedded`: lists of unique items, in memory or in SQLite.
 // Usage: soak-node OPTION ...               a node, with `run_program`
+//        soak-node in-code NAME DIRECTORY SECRET SETTINGS [NAME ADDRESS ROLES] ...     a node without a cluster file
 //        soak-node client CLUSTER-FILE      a process that is no member
 // Standard input is a socket. Each line "ID GROUP COMMAND KEY WORD NUMBER" starts a call, whose answer is "ID OUTCOME TEXT".
 // These variables of the environment select the program:
@@ -12,8 +13,12 @@
 #include <synod/sqlite.hpp>
 #include <synod/synod.hpp>
 
+#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/spdlog.h>
+
 #include <unistd.h>
 
+#include <condition_variable>
 #include <csignal>
 #include <iostream>
 #include <mutex>
@@ -127,18 +132,59 @@ void send_answer(const std::string& id, const std::function<std::string()>& resu
     std::_Exit(3);
 }
 
+/// `roles` has commas between its names.
+synod::cluster_node node_of(std::string name, std::string address, const std::string& roles) {
+  synod::cluster_node listed{std::move(name), std::move(address), {}};
+  std::istringstream list{roles};
+  for (std::string role; std::getline(list, role, ',');)
+    listed.roles.push_back(role);
+  return listed;
+}
+
+/// The nodes of this process, by group. The thread that reads the calls outlives them.
 template <class State>
-void serve_calls(const synod::group_clients<State>& clients) {
+struct own_nodes {
+  std::mutex mutex;
+  std::map<unsigned, const synod::node<State>*> by_group;
+
+  /// Runs `use` with the group's node, or refuses the call.
+  void with(unsigned group, const std::string& id, const auto& use) {
+    std::lock_guard guard{mutex};
+    if (by_group.contains(group))
+      use(*by_group[group]);
+    else
+      send_answer(id, []() -> std::string { throw synod::not_performed{"this process has no node of the group"}; });
+  }
+};
+
+std::string operate(const synod::basic_node& node, const std::string& command, const std::string& name, const std::string& word) {
+  if (command == "add-node") // `word` is ADDRESS/ROLES.
+    return node.add_node(node_of(name, word.substr(0, word.find('/')), word.substr(word.find('/') + 1)));
+  return command == "remove-node" ? node.remove_node(name) : node.bootstrap();
+}
+
+template <class State>
+void serve_calls(const std::function<synod::typed_client<State>(unsigned)>& client_of, own_nodes<State>& nodes) {
   for (std::string line; std::getline(std::cin, line);) {
     std::string id, command, key, word;
     unsigned group = 0;
     int64_t number = 0;
     std::istringstream{line} >> id >> group >> command >> key >> word >> number;
-    auto client = clients[group];
+    auto client = client_of(group);
     if (command == "setup") {
       client.call(setup{}, synod::no_timeout).then([id](auto& x) { send_answer(id, [&] { return x.get(), ""; }); });
     } else if (command == "items") {
       client.call(items{key, number}, 10s).then([id](auto& x) { send_answer(id, [&] { return x.get(); }); });
+    } else if (command == "local-items") {
+      nodes.with(group, id, [&](auto& node) {
+        node.read_local(items{key, number}).then([id](auto& x) {
+          send_answer(id, [&] { return std::to_string(x.get().age.count()) + " " + x.get().value; });
+        });
+      });
+    } else if (command == "bootstrap" || command.ends_with("-node")) {
+      nodes.with(group, id, [&](auto& node) { // Only with in-code, whose node is never destroyed.
+        std::thread{[=, &node] { send_answer(id, [&] { return operate(node, command, key, word); }); }}.detach();
+      });
     } else { // Any other command names the flaw of a write.
       const append write{key, word, command, std::string(static_cast<size_t>(number), 'x')};
       auto result = command == "sound" ? client.call(write, 10s) : client.call(write, synod::no_timeout);
@@ -148,13 +194,51 @@ void serve_calls(const synod::group_clients<State>& clients) {
 }
 
 template <class State>
+[[noreturn]] void run_without_file(const synod::machine<State>& machine, std::span<char*> words, own_nodes<State>& nodes) {
+  synod::node_options options;
+  options.name = words[0];
+  options.data_directory = words[1];
+  options.cluster = synod::cluster_options{"test", {}, {words[2]}, words[3]};
+  for (size_t i = 4; i + 2 < words.size(); i += 3)
+    options.cluster->nodes.push_back(node_of(words[i], words[i + 1], words[i + 2]));
+  options.logger = spdlog::stderr_logger_mt(options.name);
+  options.handles_crashes = true;
+  sigset_t stop_signals;
+  sigemptyset(&stop_signals);
+  sigaddset(&stop_signals, SIGTERM);
+  pthread_sigmask(SIG_BLOCK, &stop_signals, nullptr);
+  synod::node node{synod::with_relay(), machine, options};
+  nodes.by_group[0] = &node;
+  std::thread{[&] { serve_calls<State>([&](unsigned) { return node.client(); }, nodes); }}.detach();
+  std::thread{[&] {
+    int received = 0;
+    sigwait(&stop_signals, &received);
+    node.stop();
+  }}.detach();
+  node.wait();
+  node.stop();
+  std::_Exit(0); // The other threads still use the node.
+}
+
+template <class State>
 int run(const synod::machine<State>& machine, int argc, char** argv) {
+  auto& nodes = *new own_nodes<State>; // A detached thread uses it during the exit.
+  if (argc > 6 && argv[1] == std::string_view{"in-code"})
+    run_without_file(machine, {argv + 2, argv + argc}, nodes);
   if (argc == 3 && argv[1] == std::string_view{"client"}) {
-    serve_calls(synod::connect_groups(argv[2], machine, {.timeout = 5min}));
+    auto clients = synod::connect_groups(argv[2], machine, {.timeout = 5min});
+    serve_calls<State>([&](unsigned group) { return clients[group]; }, nodes);
     return 0;
   }
-  return synod::run_program(synod::with_relay(), machine, argc, argv, [](auto& node, const std::stop_token&) {
-    std::thread{[clients = node.clients()] { serve_calls(clients); }}.detach();
+  return synod::run_program(synod::with_relay(), machine, argc, argv, [&](auto& node, const std::stop_token& stop) {
+    for (auto group : node.hosted_groups())
+      nodes.by_group[group] = &node.group(group);
+    std::thread{[&nodes, clients = node.clients()] {
+      serve_calls<State>([&](unsigned group) { return clients[group]; }, nodes);
+    }}.detach();
+    std::unique_lock guard{nodes.mutex};
+    std::condition_variable_any{}.wait(guard, stop, [] { return false; });
+    nodes.by_group.clear();
   });
 }
 
@@ -167,6 +251,9 @@ int main(int argc, char** argv) try {
   if (variable("MACHINE") == "sqlite")
     return run(described<on_disk>().parallel_queries(std::getenv("HAS_READERS") ? 2 : 0), argc, argv);
   return run(variable("MACHINE") == "blocking" ? described<in_memory>().may_block() : described<in_memory>(), argc, argv);
+} catch (const synod::start_error& why) {
+  std::cerr << "error: " << why.what() << std::endl;
+  return why.is_bad_input() ? 2 : 1;
 } catch (const std::exception& why) {
   std::cerr << "error: " << why.what() << std::endl;
   return 2;

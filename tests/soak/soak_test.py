@@ -11,7 +11,7 @@ RUN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "run")
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("options", ["--seed=7", "--embedded --seed=1", "--embedded --seed=2"])
+@pytest.mark.parametrize("options", ["--seed=7", "--embedded --seed=1", "--embedded --seed=2", "--embedded --seed=20"])
 def test_a_minute_of_faults_passes_all_checks(options):
     # `timeout` sends its signals to the nodes as well, so a run that hangs leaves no process.
     done = subprocess.run(
