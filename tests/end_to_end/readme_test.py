@@ -69,6 +69,7 @@ covered = {
     ("config/manual/developers/role-tutorial.md", "A role with a port"),  # tests/end_to_end/installed
     ("config/manual/developers/role-tutorial.md", "Running the scheduler"),  # tests/end_to_end/installed
     (EXAMPLE, "The bank"),  # tests/package/check and tests/end_to_end/installed
+    (EXAMPLE, "A server with its own cluster"),  # tests/end_to_end/installed
     ("config/manual/developers/sqlite.md", "Three nodes"),  # tests/end_to_end/installed
     ("config/manual/developers/sqlite.md", "Migrations"),  # tests/end_to_end/installed
     ("config/manual/developers/sqlite.md", "Moving a file in and out"),  # tests/end_to_end/installed
@@ -113,7 +114,7 @@ RAISE_VERSION = commands(UPGRADES, "Raising the version")
 BACK_UP = commands(BACKUP, "Backup and restore")
 RESTORE_COPIES = commands(RUNBOOK, "Older copies of several nodes")
 UNDO_FLUSH = commands(RUNBOOK, "Undoing a flush")
-CHANGE_MEMBERS = commands(MEMBERS, "Membership changes")
+CHANGE_MEMBERS = commands(MEMBERS, "Add, replace or remove a member")
 SECURE = commands(SECURITY, *SECURITY_TITLES)
 SIMULATE = commands("tests/README.md", "The simulator", "Scenarios")
 VIEW = commands("config/manual/start/web-ui.md", "A simulated cluster")

@@ -1,0 +1,181 @@
+// server: a routing table over HTTP. The program owns its cluster, so it needs no cluster file and no synod-ctl.
+#include "http_port.hpp"
+#include "routes.hpp"
+
+#include <CLI/CLI.hpp>
+#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/spdlog.h>
+
+#include <charconv>
+#include <csignal>
+#include <iostream>
+
+namespace {
+
+using namespace std::chrono_literals;
+using httplib::Request;
+using httplib::Response;
+using node = synod::node<routes::table>;
+
+constexpr size_t data_threads = 64, admin_threads = 8;
+constexpr auto call_timeout = 5s;
+
+constexpr auto* endpoints = R"(The variable CLUSTER_SECRET has the secret. Nodes on the loopback need none.
+
+At --port:
+  PUT /routes/KEY, DELETE /routes/KEY
+  GET /routes/KEY                        has every acknowledged write; needs a majority
+  GET /routes/KEY?max-age-ms=N           needs no other node; the header Age-Ms has the age
+At --admin-port, on 127.0.0.1:
+  GET /status, GET /metrics
+  POST /bootstrap                        creates the cluster; once, and never from a script that starts the server
+  PUT /members/NAME                      adds or moves a node; the body is its --address
+  DELETE /members/NAME
+  POST /lead)";
+
+struct flags {
+  std::string name, address, data_directory, host = "127.0.0.1";
+  std::vector<std::pair<std::string, std::string>> members;
+  uint16_t port = 0, admin_port = 0;
+};
+
+flags parse(int argc, char** argv) {
+  flags given;
+  CLI::App program{"A replicated routing table."};
+  program.add_option("--name", given.name, "The name of this node")->required();
+  program.add_option("--address", given.address, "HOST:PORT, at which other nodes reach this one")->required();
+  program.add_option("--member", given.members, "NAME=HOST:PORT of another node; an empty node needs one to find its cluster")
+    ->delimiter('=');
+  program.add_option("--data-dir", given.data_directory, "The directory for durable state")->required();
+  program.add_option("--host", given.host, "The address of --port")->capture_default_str();
+  program.add_option("--port", given.port, "The HTTP port for clients")->required();
+  program.add_option("--admin-port", given.admin_port, "The HTTP port for operators")->required();
+  program.footer(endpoints);
+  try {
+    program.parse(argc, argv);
+  } catch (const CLI::ParseError& why) {
+    std::exit(program.exit(why) == 0 ? 0 : 2);
+  }
+  return given;
+}
+
+synod::node_options options_of(const flags& given) {
+  synod::cluster_options cluster{.name = "routes", .nodes = {{given.name, given.address}}};
+  for (auto& [name, address] : given.members)
+    cluster.nodes.push_back({name, address});
+  if (auto* secret = std::getenv("CLUSTER_SECRET"))
+    cluster.secrets = {secret};
+  synod::node_options options;
+  options.name = given.name;
+  options.data_directory = given.data_directory;
+  options.cluster = std::move(cluster);
+  options.logger = spdlog::stderr_logger_mt(given.name);
+  options.handles_crashes = true;
+  return options;
+}
+
+/// The program's own figures.
+struct counters {
+  std::atomic<uint64_t> requests = 0;
+  std::atomic<size_t> waiting = 0; // for a majority
+};
+
+/// Without a majority, calls wait until their timeout. A limit keeps some threads free for local reads.
+auto call(const node& own, counters& counted, const auto& command) {
+  auto leave = [](counters* all) { --all->waiting; };
+  const std::unique_ptr<counters, decltype(leave)> entered{&counted};
+  if (++counted.waiting > data_threads * 3 / 4)
+    throw synod::not_performed{"too many requests wait for the cluster"};
+  return own.client().call(command, call_timeout).get();
+}
+
+std::optional<std::string> read_locally(const node& own, const Request& request, Response& response) {
+  auto text = request.get_param_value("max-age-ms");
+  uint32_t max_age_ms = 0;
+  if (auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), max_age_ms); problem != std::errc{} || *end)
+    throw std::invalid_argument{"max-age-ms: expected a number of milliseconds"};
+  auto result = own.read_local(routes::find{request.matches[1]}, std::chrono::milliseconds{max_age_ms}).get();
+  response.set_header("Age-Ms", std::to_string(result.age.count()));
+  return result.value;
+}
+
+void serve_clients(routes::http_port& port, const node& own, counters& counted) {
+  constexpr auto* route = "/routes/([^/]{1,256})";
+  port.set_logger([&](auto&, auto&) { ++counted.requests; });
+  port.Put(route, [&](const Request& request, Response&) { call(own, counted, routes::put{request.matches[1], request.body}); });
+  port.Delete(route, [&](const Request& request, Response&) { call(own, counted, routes::erase{request.matches[1]}); });
+  port.Get(route, [&](const Request& request, Response& response) {
+    auto target = request.has_param("max-age-ms") ? read_locally(own, request, response)
+                                                  : call(own, counted, routes::find{request.matches[1]});
+    response.status = target ? 200 : 404;
+    response.set_content(target.value_or(""), "text/plain");
+  });
+}
+
+std::string text_of(const synod::node_status& status) {
+  auto text =
+    fmt::format("ready: {}\nleader: {}\nslot: {}\nlag: {}\n", status.is_ready_for_writes ? "yes" : status.why_not_ready,
+                status.leader.value_or("none"), status.slot, status.lag ? fmt::format("{} ms", status.lag->count()) : "unknown");
+  for (auto& member : status.members)
+    text += fmt::format("member: {} {} {}\n", member.name, member.address, member.is_connected ? "connected" : "unreachable");
+  for (auto& joiner : status.joiners)
+    text += fmt::format("joiner: {} {}\n", joiner.name, joiner.has_caught_up ? "has caught up" : "catches up");
+  for (auto& problem : status.problems)
+    text += fmt::format("problem: {}\n", problem.text);
+  return text;
+}
+
+void serve_operators(routes::http_port& port, const node& own, const counters& counted) {
+  auto returning = [](auto text) {
+    return [text](const Request& request, Response& response) { response.set_content(text(request), "text/plain"); };
+  };
+  constexpr auto* member = "/members/([^/]{1,64})";
+  port.Get("/status", returning([&](auto&) { return text_of(own.status()); }));
+  port.Get("/metrics", returning([&](auto&) {
+             return fmt::format("# TYPE server_requests_total counter\nserver_requests_total {}\n{}", counted.requests.load(),
+                                own.metrics());
+           }));
+  port.Post("/bootstrap", returning([&](auto&) { return own.bootstrap() + "\n"; }));
+  port.Put(member, returning([&](const Request& request) { return own.add_node({request.matches[1], request.body}) + "\n"; }));
+  port.Delete(member, returning([&](const Request& request) { return own.remove_node(request.matches[1]) + "\n"; }));
+  port.Post("/lead", returning([&](auto&) { return own.lead() + "\n"; }));
+}
+
+} // namespace
+
+int main(int argc, char** argv) try {
+  auto given = parse(argc, argv);
+  sigset_t stop_signals;
+  sigemptyset(&stop_signals);
+  sigaddset(&stop_signals, SIGINT);
+  sigaddset(&stop_signals, SIGTERM);
+  pthread_sigmask(SIG_BLOCK, &stop_signals, nullptr); // All later threads inherit the mask, so only `sigwait` gets the signals.
+
+  node own{routes::machine(), options_of(given)};
+  counters counted;
+  routes::http_port data{data_threads}, admin{admin_threads};
+  serve_clients(data, own, counted);
+  serve_operators(admin, own, counted);
+  data.start(given.host, given.port);
+  admin.start("127.0.0.1", given.admin_port);
+
+  const std::jthread removal{[&] {
+    own.wait(); // Returns after `stop`, or when an operator has removed this node.
+    ::kill(::getpid(), SIGTERM);
+  }};
+  int received = 0;
+  sigwait(&stop_signals, &received);
+  data.close();
+  own.stop();      // Transfers the leadership, and ends all calls, so that the ports can stop.
+  std::thread{[] { // The ports wait for their clients, and a slow one must not keep the process alive.
+    std::this_thread::sleep_for(2s);
+    std::_Exit(0);
+  }}
+    .detach();
+} catch (const synod::start_error& why) {
+  std::cerr << "error: " << why.what() << std::endl;
+  return why.is_bad_input() ? 2 : 1;
+} catch (const std::exception& why) {
+  std::cerr << "error: " << why.what() << std::endl;
+  return 1;
+}
