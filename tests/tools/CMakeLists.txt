@@ -1,6 +1,8 @@
-add_executable(calls-benchmark calls_benchmark.cpp)
-target_link_libraries(calls-benchmark PRIVATE synod)
-target_precompile_headers(calls-benchmark REUSE_FROM synod_messages)
+foreach(subject calls threads)
+  add_executable(${subject}-benchmark ${subject}_benchmark.cpp)
+  target_link_libraries(${subject}-benchmark PRIVATE synod)
+  target_precompile_headers(${subject}-benchmark REUSE_FROM synod_messages)
+endforeach()
 
 add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-format) # A script named `format` would shadow <format>.
 set_tests_properties(format PROPERTIES SKIP_RETURN_CODE 77)
