@@ -1,6 +1,7 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(synod VERSION 1.2.0 LANGUAGES C CXX
   DESCRIPTION "A replicated state machine: Paxos Made Moderately Complex as typed actors")
+include(config/cmake/compiler.cmake)
 include(CMakeDependentOption)
 include(GNUInstallDirs)
 
@@ -16,11 +17,13 @@ option(SYNOD_HARDENING "Use Debian's hardening flags" ${PROJECT_IS_TOP_LEVEL})
 option(SYNOD_FUZZERS "Build the fuzz targets; needs Clang and the address sanitizer" OFF)
 option(SYNOD_MIMALLOC "Link the servers and the simulator with the allocator mimalloc" ON)
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # Synod has no modules, and scanning would preprocess each source twice.
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 # Plugins can link the libraries. Programs get the same options, because they share the precompiled header.
 add_compile_options(-fPIC -fno-semantic-interposition)
+add_compile_options(-Wno-cpp) # Debian's Abseil includes <ciso646>, which has a #warning.
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -36,9 +39,10 @@ if(PROJECT_IS_TOP_LEVEL)
     add_compile_options(-Werror)
   endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-    # The disabled warnings are false positives of GCC 12 in std::string concatenation.
-    add_compile_options(-Wshadow=local -Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
+    add_compile_options(-Wshadow=local)
     add_compile_options(--param=ggc-min-heapsize=1000000) # The compiler saves time by collecting garbage only above 1 GB.
+  else()
+    add_compile_options(-Wno-c2y-extensions) # The macros of CAF and doctest use __COUNTER__.
   endif()
 endif()
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_FLAGS MATCHES -fsanitize)

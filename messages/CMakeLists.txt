@@ -17,7 +17,7 @@ add_library(synod_messages STATIC)
 set_target_properties(synod_messages PROPERTIES EXPORT_NAME messages)
 add_library(synod::messages ALIAS synod_messages)
 set_source_files_properties(${generated} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
-target_compile_features(synod_messages PUBLIC cxx_std_20)
+target_compile_features(synod_messages PUBLIC cxx_std_23)
 target_link_libraries(synod_messages PUBLIC synod::capnp synod::kj synod::xxhash synod::caf_core spdlog::spdlog Threads::Threads)
 target_link_options(synod_messages INTERFACE LINKER:${SYNOD_CAF_WRAP})
 target_precompile_headers(synod_messages PRIVATE <synod/messages/precompiled.hpp>) # No absolute path, so that checkouts share the compiler cache.
@@ -31,3 +31,15 @@ synod_sources(synod_messages precompiled.cpp ${generated} *.cpp)
 synod_headers(synod_messages . ballot.hpp batch.hpp caf_spawn.hpp caf_version.hpp configuration.hpp cpp_standard.hpp facts.hpp hash_key.hpp
   interruption.hpp message.hpp operations.hpp position.hpp reserved_commands.hpp roles.hpp status.hpp varint.hpp versions.hpp)
 target_sources(synod_messages PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${generated_root} FILES ${generated_headers})
+
+# Every source that includes Cap'n Proto needs this correction, also the generated sources of a program's own schemas.
+include(CheckSourceCompiles)
+block()
+  set(CMAKE_REQUIRED_LIBRARIES synod::capnp synod::kj)
+  check_source_compiles(CXX "#include <capnp/blob.h>\nint main() {}" SYNOD_CAPNP_COMPILES)
+endblock()
+if(NOT SYNOD_CAPNP_COMPILES)
+  target_include_directories(synod_messages SYSTEM PUBLIC
+    $<BUILD_INTERFACE:${SYNOD_INCLUDE}/synod/messages/old_capnp> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/synod/messages/old_capnp>)
+  synod_headers(synod_messages . old_capnp/kj/string.h)
+endif()

@@ -38,9 +38,8 @@ run_ctest() { ctest --preset "$1" --parallel "$(nproc)" "${@:2}"; } # PRESET [OP
 
 # Installs the packages of tests/DIRECTORY/package.json in build/DIRECTORY, and changes to that directory.
 enter_npm_directory() { # DIRECTORY [DEBIAN_PACKAGE ...]
-  local packages="${*:2}"
-  command -v npm >/dev/null || packages+=" nodejs npm" # Debian's packages would conflict with another Node.js.
-  mkdir -p "build/$1" && echo "$packages" >"build/$1/packages.txt" && config/scripts/install-packages "build/$1/packages.txt" \
+  config/scripts/install-toolchain --check node || return
+  mkdir -p "build/$1" && echo "${*:2}" >"build/$1/packages.txt" && config/scripts/install-packages "build/$1/packages.txt" \
     && cp "tests/$1/package.json" "build/$1" && cd "build/$1" && npm install --no-audit --no-fund
 }
 

@@ -54,6 +54,10 @@ jobs:
           path: ${{ env.CCACHE_DIR }}
           key: ccache/${{ matrix.stage }}/${{ github.sha }}
           restore-keys: ccache/${{ matrix.stage }}/
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - run: config/scripts/install-toolchain
       - run: .ci/run ${{ matrix.stage }}
 
   # These containers have no container engine, so apps/run must build natively.
@@ -66,7 +70,12 @@ jobs:
     timeout-minutes: 45
     container: ubuntu:${{ matrix.version }}
     steps:
+      - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+      - run: config/scripts/install-toolchain
       - run: apps/run --version
 
   build-release:

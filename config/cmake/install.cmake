@@ -31,6 +31,9 @@ install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cm
   DESTINATION ${package_directory})
 file(RELATIVE_PATH prefix_from_pkgconfig ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
 cmake_path(GET SYNOD_caf_core_LIBRARY PARENT_PATH caf_directory)
+if(NOT SYNOD_CAPNP_COMPILES)
+  set(old_capnp_option [[-isystem ${includedir}/synod/messages/old_capnp]])
+endif()
 configure_file(config/cmake/synod.pc.in synod.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/synod.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
@@ -93,8 +96,8 @@ library for other state machines.")
   set(CPACK_DEBIAN_PACKAGE_SECTION database)
   set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd) # groupadd, useradd
-  # Packages for building programs with the library, and a command-line client.
-  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "cmake, g++, libabsl-dev, libboost-context-dev, libcaf-dev, libcapnp-dev, libhiredis-dev, libmpfr-dev, libspdlog-dev, libsqlite3-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
+  # Packages for building programs with the library, except the toolchain, and a command-line client.
+  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "libabsl-dev, libboost-context-dev, libc6-dev, libcaf-dev, libcapnp-dev, libhiredis-dev, libmpfr-dev, libspdlog-dev, libsqlite3-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
   set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
     ${PROJECT_SOURCE_DIR}/config/debian/postinst ${PROJECT_SOURCE_DIR}/config/debian/prerm ${PROJECT_SOURCE_DIR}/config/debian/postrm)
   set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

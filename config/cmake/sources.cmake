@@ -1,6 +1,6 @@
 # The functions with which a CMakeLists.txt describes its targets.
 
-# On x86, -O2 implies two options for the CPU. GCC 14 rejects a precompiled header if they differ; GCC 12 lacks the first.
+# On x86, -O2 implies two options for the CPU. GCC rejects a precompiled header if they differ. Clang and other CPUs lack the first.
 include(CheckCXXCompilerFlag)
 check_cxx_compiler_flag("-munroll-only-small-loops -mvzeroupper" SYNOD_HAS_IMPLIED_OPTIONS)
 set(SYNOD_COLD_OPTIONS -Og)

@@ -20,14 +20,21 @@ class System:
         self.top, self.environment = top, {"PATH": str(top / "bin")}
         for name in "apps", "bin", "config", "config/scripts", "tests":
             (top / name).mkdir(parents=True)
-        for pattern in "apps/run", "config/scripts/build*", "config/scripts/*-packages*", "tests/run", "tests/stages.*":
+        for pattern in (
+            "apps/run",
+            "config/scripts/build*",
+            "config/scripts/install-*",
+            "config/scripts/*.txt",
+            "tests/run",
+            "tests/stages.*",
+        ):
             for file in ROOT.glob(pattern):
                 shutil.copy(file, top / file.relative_to(ROOT))
         self.packages = top / "config/scripts/debian-packages.txt"
-        tools = "bash c++ cat dirname env flock grep id mkdir mktemp nproc realpath rm sed true".split()
+        tools = "bash c++ cat dirname env flock grep id mkdir mktemp nproc realpath rm sed sort true uname".split()
         for program in tools + re.findall(r" # (\w.*)", self.packages.read_text()):
             (top / "bin" / program).symlink_to(shutil.which(program))
-        self.stub("cmake", "true")
+        self.stub_cmake("true")
         self.stub("sudo", '"$@"')
 
     def stub(self, program, commands):
@@ -35,6 +42,9 @@ class System:
         path.unlink(missing_ok=True)
         path.write_text("#!/bin/sh\n" + commands)
         path.chmod(0o755)
+
+    def stub_cmake(self, commands, version="4.4.0"):
+        self.stub("cmake", '[ "$1" != --version ] || { echo cmake version %s; exit; }\n%s' % (version, commands))
 
     def add_engine(self, name):
         self.stub(name, '[ -f apps/run ] && echo "engine: %s $*"; true' % name)
@@ -76,10 +86,15 @@ def macos(system):
 
 
 def other_caf(system):
-    system.stub("cmake", "false")
+    system.stub_cmake("false")
 
 
-each_system = pytest.mark.parametrize("imitate", [ubuntu_22_04, fedora, macos, other_caf])
+def old_toolchain(system):
+    system.stub("c++", "echo 14")
+    system.stub_cmake("true", version="3.31.6")
+
+
+each_system = pytest.mark.parametrize("imitate", [ubuntu_22_04, fedora, macos, other_caf, old_toolchain])
 
 
 @each_system
@@ -107,6 +122,15 @@ def test_without_apt_get_apps_run_names_what_is_missing(system):
     assert system.run("apps/run") == 1 and re.findall(r"^  (\S+):", system.output, re.M) == ["ninja-build", "libcaf-dev"]
 
 
+def test_an_old_toolchain_is_named_and_not_replaced_silently(system):
+    old_toolchain(system)
+    assert system.run("config/scripts/install-toolchain", "gcc") == 1 and "needs the program micromamba" in system.output
+    system.stub("micromamba", "echo micromamba runs; false")
+    assert system.run("apps/run") == 1 and "lacks gcc 16, cmake 4.4;" in system.output and "micromamba runs" not in system.output
+    system.stub_cmake("true", version="4.10.0")
+    assert system.run("config/scripts/install-toolchain", "--check", "cmake") == 0
+
+
 def test_an_engine_that_does_not_run_is_reported_or_skipped(system):
     macos(system)
     system.stub("podman", "echo no machine runs >&2; false")
@@ -130,7 +154,7 @@ def test_the_container_gets_all_options_except_paths_and_ports(system):
 
 def test_a_compile_error_starts_no_container(system):
     system.add_engine("podman")
-    system.stub("cmake", "[ $1 != --build ] || exit 3")
+    system.stub_cmake("[ $1 != --build ] || exit 3")
     assert system.run("apps/run") == 1 and "does not compile" in system.output and not system.engine_calls
 
 
@@ -138,7 +162,7 @@ def test_a_subproject_needs_no_lua_and_says_which_caf_it_needs(scratch):
     top = pathlib.Path(scratch)
     (top / "main.cpp").touch()
     (top / "CMakeLists.txt").write_text(
-        f"""cmake_minimum_required(VERSION 3.25)
+        f"""cmake_minimum_required(VERSION 4.4)
 project(outer LANGUAGES CXX)
 include(FetchContent)
 FetchContent_Declare(synod SOURCE_DIR "{ROOT}")

@@ -1,6 +1,6 @@
 # A separate project that uses an installed Synod:
 #   cmake -B build -DCMAKE_PREFIX_PATH=PREFIX_OF_SYNOD && cmake --build build
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(bank LANGUAGES C CXX)
 find_package(synod REQUIRED)
 

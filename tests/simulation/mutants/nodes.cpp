@@ -22,7 +22,7 @@ void edit_first_part(caf::message& content, Edit edit) {
 /// Every process announces its stored address, so the check of addresses has no effect.
 void ignore_addresses(caf::message& content) {
   edit_first_part<schema::Hello>(content, [](schema::Hello::Builder hello) {
-    if (hello.getHost() == "127.0.0.2")
+    if (hello.asReader().getHost() == "127.0.0.2")
       hello.setHost("127.0.0.1");
   });
 }

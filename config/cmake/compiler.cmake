@@ -1,0 +1,10 @@
+# Refuses a compiler that is too old, which would otherwise report hundreds of errors in the sources.
+block()
+  set(minimum_GNU 16)
+  set(minimum_Clang 22)
+  set(minimum "${minimum_${CMAKE_CXX_COMPILER_ID}}")
+  if(minimum AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS minimum)
+    message(FATAL_ERROR "Synod needs GCC 16, or Clang 22 with the C++ library of GCC 16, but ${CMAKE_CXX_COMPILER} has version "
+      "${CMAKE_CXX_COMPILER_VERSION}. Synod's config/scripts/install-toolchain installs GCC 16. Then remove the build directory.")
+  endif()
+endblock()
