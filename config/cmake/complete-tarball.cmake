@@ -8,7 +8,6 @@ file(REMOVE_RECURSE ${root}/include ${root}/lib ${root}/share/synod) # The C++ l
 file(MAKE_DIRECTORY ${root}/lib ${root}/licenses)
 
 # The host provides glibc, which loads the host's modules for name resolution, and OpenSSL, which needs its security updates.
-# These modules may in turn need the host's libstdc++.
 file(GET_RUNTIME_DEPENDENCIES EXECUTABLES ${programs} RESOLVED_DEPENDENCIES_VAR libraries
   PRE_EXCLUDE_REGEXES "^ld-linux" "^lib(c|dl|m|pthread|rt|gcc_s|stdc[+][+]|crypto|ssl)[.]so")
 # The programs contain the code of these static libraries and headers. Boost's notice comes with Boost.Context.
@@ -21,8 +20,10 @@ foreach(library IN LISTS libraries)
   string(REGEX MATCH "^[^:]+" package "${owner}")
   list(APPEND packages ${package})
 endforeach()
+include(${CMAKE_CURRENT_LIST_DIR}/compiler-libraries.cmake)
+synod_add_compiler_libraries(${root}/lib ${root}/licenses/gcc ${programs})
 
-# Unlike RUNPATH, RPATH also applies to the libraries' own dependencies. Setting it in the build would change the Debian package.
+# Unlike RUNPATH, RPATH also applies to the libraries' own dependencies. The Debian package has another one.
 execute_process(COMMAND patchelf --force-rpath --set-rpath $ORIGIN/../lib ${programs} COMMAND_ERROR_IS_FATAL ANY)
 
 file(COPY_FILE ${CPACK_SYNOD_SOURCE}/LICENSE ${root}/LICENSE)
