@@ -71,8 +71,7 @@ void acceptor::submit_log_work() {
     submit(std::move(*release), [this] { log_->released(); });
   if (auto segment = log_->next_segment()) {
     segment_backoff_.tried(clock().now());
-    submit(
-      std::move(*segment), [this] { log_->segment_prepared(); }, [this] { log_->segment_failed(); });
+    submit(std::move(*segment), [this] { log_->segment_prepared(); }, [this] { log_->segment_failed(); });
     measure_disk_space();
   }
 }

@@ -27,15 +27,13 @@ template <class T>
 constexpr bool is_integer = !has_codec<T> && std::is_integral_v<T> && !std::is_same_v<T, char>;
 /// A codec may provide the bytes of a whole argument.
 template <class T>
-concept has_own_argument = has_codec<T> && requires(const T& value) {
-  codec<T>::to_argument(value);
-};
+concept has_own_argument = has_codec<T> && requires(const T& value) { codec<T>::to_argument(value); };
 template <class T>
 constexpr bool is_optional_text = false;
 template <class T>
 constexpr bool is_optional_text<std::optional<T>> =
-  !has_codec<
-    T> && (is_integer<T> || is_real<T> || std::is_enum_v<T> || is_a<T, std::chrono::duration> || std::is_same_v<T, std::string>);
+  !has_codec<T>
+  && (is_integer<T> || is_real<T> || std::is_enum_v<T> || is_a<T, std::chrono::duration> || std::is_same_v<T, std::string>);
 
 } // namespace internal
 /// \endcond

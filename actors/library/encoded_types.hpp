@@ -45,23 +45,14 @@ template <class T, size_t Size>
 constexpr bool is_array<std::array<T, Size>> = true;
 
 template <class T>
-concept has_codec = requires {
-  sizeof(codec<T>);
-};
+concept has_codec = requires { sizeof(codec<T>); };
 template <class T>
-concept is_container = requires(T all, typename T::value_type one) {
-  all.insert(all.end(), std::move(one));
-};
+concept is_container = requires(T all, typename T::value_type one) { all.insert(all.end(), std::move(one)); };
 template <class T>
-constexpr bool is_bytes =
-  std::is_same_v<
-    T,
-    std::
-      string> || std::is_same_v<T, std::vector<char>> || std::is_same_v<T, std::vector<uint8_t>> || std::is_same_v<T, std::vector<std::byte>>;
+constexpr bool is_bytes = std::is_same_v<T, std::string> || std::is_same_v<T, std::vector<char>>
+                          || std::is_same_v<T, std::vector<uint8_t>> || std::is_same_v<T, std::vector<std::byte>>;
 template <class T>
-concept has_fields = requires(T value) {
-  std::tuple_size<decltype(value.fields())>::value;
-};
+concept has_fields = requires(T value) { std::tuple_size<decltype(value.fields())>::value; };
 template <class T>
 constexpr bool is_tuple = is_a<T, std::tuple> || is_a<T, std::pair>;
 template <class T>

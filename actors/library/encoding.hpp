@@ -180,9 +180,7 @@ void write_struct(writer& to, const T& value, std::index_sequence<Is...> indices
 /// Values are only copied for sorting if their keys can be equal.
 template <class T>
 void write_unordered(writer& to, const T& all) {
-  static constexpr bool has_unique_keys = requires(typename T::key_type key) {
-    all.at(key);
-  };
+  static constexpr bool has_unique_keys = requires(typename T::key_type key) { all.at(key); };
   auto next_key = [next = all.begin()](writer& key) mutable {
     if constexpr (has_unique_keys)
       encoding::write(key, next->first);
@@ -327,8 +325,7 @@ void read(reader& from, T& value) {
     auto index = from.number(std::variant_size_v<T> - 1);
     [&]<size_t... Is>(std::index_sequence<Is...>) {
       ((Is == index ? encoding::read(from, value.template emplace<Is>()) : void()), ...);
-    }
-    (std::make_index_sequence<std::variant_size_v<T>>{});
+    }(std::make_index_sequence<std::variant_size_v<T>>{});
   } else if constexpr (is_array<T>) {
     from.number(0);
     for (auto& element : value)

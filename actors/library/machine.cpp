@@ -52,8 +52,7 @@ private:
 /// Release 1.0 lacks the parent entries, so it conflicts with no functions or options.
 std::string with_functions(std::string_view types, const std::vector<registered_function>& all) {
   auto without_separators = [](std::string text) {
-    std::ranges::replace_if(
-      text, [](char letter) { return letter == '/' || letter == '|' || letter == '\t'; }, '?');
+    std::ranges::replace_if(text, [](char letter) { return letter == '/' || letter == '|' || letter == '\t'; }, '?');
     return text;
   };
   auto extended = *layout::parse(types);

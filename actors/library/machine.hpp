@@ -80,17 +80,12 @@ struct registered_function {
 namespace internal {
 
 template <class State, class Command>
-concept applies_with_step = requires(State& state, Command command, step& at) {
-  state.apply(std::move(command), at);
-};
+concept applies_with_step = requires(State& state, Command command, step& at) { state.apply(std::move(command), at); };
 template <class State, class Command>
-concept applies = applies_with_step<State, Command> || requires(State& state, Command command) {
-  state.apply(std::move(command));
-};
+concept applies =
+  applies_with_step<State, Command> || requires(State& state, Command command) { state.apply(std::move(command)); };
 template <class State, class Command>
-concept answers = requires(const State& state, Command command) {
-  state.query(std::move(command));
-};
+concept answers = requires(const State& state, Command command) { state.query(std::move(command)); };
 
 template <class State, class Command>
 auto perform([[maybe_unused]] State& state, [[maybe_unused]] Command command, [[maybe_unused]] step* at) {
@@ -117,26 +112,19 @@ constexpr bool check_command() {
 }
 
 template <class State>
-concept writes_snapshot = requires(State& state, const std::function<void(std::string_view)>& write) {
-  state.snapshot(write);
-};
+concept writes_snapshot = requires(State& state, const std::function<void(std::string_view)>& write) { state.snapshot(write); };
 template <class State>
-concept reads_snapshot = requires(State& state, const std::function<std::string()>& read) {
-  requires std::is_void_v<decltype(state.restore(read))>;
-};
+concept reads_snapshot =
+  requires(State& state, const std::function<std::string()>& read) { requires std::is_void_v<decltype(state.restore(read))>; };
 template <class State>
-concept describes = requires(State& state, status_entries& to) {
-  state.describe(to);
-};
+concept describes = requires(State& state, status_entries& to) { state.describe(to); };
 
 template <class State>
 concept opens = requires(State& state, const std::filesystem::path& directory) {
   { state.open(directory) } -> std::same_as<std::string>;
 };
 template <class State>
-concept commits = requires(State& state, std::string_view mark) {
-  state.commit(mark);
-};
+concept commits = requires(State& state, std::string_view mark) { state.commit(mark); };
 template <class State>
 concept reports_failure = requires(const State& state) {
   { state.failure() } -> std::same_as<std::optional<storage_failure>>;
@@ -152,9 +140,7 @@ concept opens_reader = requires(State& state, const std::filesystem::path& direc
   state.open_reader(directory, waited);
 };
 template <class State>
-concept encloses = requires(State& state, step& at, const std::function<void()>& command) {
-  state.enclose(at, true, command);
-};
+concept encloses = requires(State& state, step& at, const std::function<void()>& command) { state.enclose(at, true, command); };
 
 /// Reports optional members of a state that would otherwise be ignored. Fields may have any name.
 template <class State>
@@ -166,16 +152,14 @@ void check_optional_members() {
   static_assert(has_snapshots || !wants_snapshots,
                 "A state with its own snapshots needs both void snapshot(const "
                 "std::function<void(std::string_view)>&) const and void restore(const std::function<std::string()>&).");
-  constexpr bool can_begin = !SYNOD_DECLARES(begin_snapshot) || requires(State & state) {
-    state.begin_snapshot();
-  };
+  constexpr bool can_begin = !SYNOD_DECLARES(begin_snapshot) || requires(State& state) { state.begin_snapshot(); };
   static_assert(can_begin, "Declare the function as std::unique_ptr<synod::snapshot_source> begin_snapshot().");
   constexpr bool wants_storage = reports_failure<State> || (opens<State> && commits<State>);
   constexpr bool has_storage = is_stored<State> && SYNOD_DECLARES(begin_snapshot);
   static_assert(has_storage || !wants_storage,
                 "A state on disk needs std::string open(const std::filesystem::path&), void commit(std::string_view), "
                 "std::optional<synod::storage_failure> failure() const, and begin_snapshot.");
-  constexpr bool wants_status = describes<State> || (SYNOD_DECLARES(describe) && !requires(State & state) { state.describe(); });
+  constexpr bool wants_status = describes<State> || (SYNOD_DECLARES(describe) && !requires(State& state) { state.describe(); });
   constexpr bool can_describe = describes<const State> || !wants_status;
   static_assert(can_describe, "Declare the function as void describe(synod::status_entries&) const, or rename it.");
   constexpr bool has_version = SYNOD_DECLARES(version) || SYNOD_DECLARES(use_version) || SYNOD_DECLARES(supported_versions);
@@ -347,7 +331,7 @@ public:
         from.expect_end();
       };
     }
-    if constexpr (requires(State & state) { state.begin_snapshot(); })
+    if constexpr (requires(State& state) { state.begin_snapshot(); })
       state_.begin_snapshot = [](void* state) -> decltype(of(state).begin_snapshot()) { return of(state).begin_snapshot(); };
     if constexpr (internal::describes<const State>)
       state_.describe = [](const void* state, status_entries& to) { of(state).describe(to); };

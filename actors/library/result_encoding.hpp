@@ -62,9 +62,7 @@ constexpr bool is_opaque = has_codec<T>;
 template <class T>
 constexpr bool is_opaque<std::optional<std::optional<T>>> = true; // nil would have two meanings.
 template <class T>
-constexpr bool is_map = requires {
-  typename T::mapped_type;
-};
+constexpr bool is_map = requires { typename T::mapped_type; };
 
 template <class T>
 void write_result(result_writer& out, reply_value& to, const T& value, size_t depth);
@@ -91,7 +89,7 @@ void write_elements(result_writer& out, reply_value& to, const T& all, size_t de
   auto shape = reply_value::meaning::plain;
   if constexpr (is_map<T>) { // Clients turn a map into a hash table, which needs simple and unique keys.
     using key = typename T::key_type;
-    constexpr bool is_simple = (std::is_scalar_v<key> || is_bytes<key>) &&kind_of<T>() == type_facts::kind::set;
+    constexpr bool is_simple = (std::is_scalar_v<key> || is_bytes<key>) && kind_of<T>() == type_facts::kind::set;
     shape = is_simple ? reply_value::meaning::map : reply_value::meaning::pairs;
   }
   if (!out.array(to, stride * all.size(), shape))

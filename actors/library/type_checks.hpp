@@ -31,9 +31,7 @@ constexpr bool is_array_between(std::index_sequence<Before...>, std::index_seque
   if constexpr (requires { T{any_field<Before>{}..., {}, any_field<After>{}...}; })
     return false;
   else
-    return requires {
-      T{any_field<Before>{}..., {}};
-    };
+    return requires { T{any_field<Before>{}..., {}}; };
 }
 
 template <class T, size_t... Is>
@@ -48,13 +46,9 @@ Class class_of(Member Class::*);
 template <class T>
 constexpr bool inherits_encoding() {
   if constexpr (has_fields<T>)
-    return requires {
-      requires !std::is_same_v<decltype(class_of(&T::fields)), T>;
-    };
+    return requires { requires !std::is_same_v<decltype(class_of(&T::fields)), T>; };
   else
-    return requires {
-      requires sizeof(decltype(class_of(&T::size))) < sizeof(T);
-    };
+    return requires { requires sizeof(decltype(class_of(&T::size))) < sizeof(T); };
 }
 
 template <class References>
@@ -88,9 +82,8 @@ template <class T>
 constexpr flaw flaw_of() {
   if constexpr (std::is_const_v<T>)
     return flaw::read_only;
-  else if constexpr (
-    has_codec<
-      T> || std::is_void_v<T> || std::is_enum_v<T> || is_time<T> || is_array<T> || is_a<T, std::optional> || is_a<T, std::variant>)
+  else if constexpr (has_codec<T> || std::is_void_v<T> || std::is_enum_v<T> || is_time<T> || is_array<T> || is_a<T, std::optional>
+                     || is_a<T, std::variant>)
     return flaw::none;
   else if constexpr (std::is_array_v<T>)
     return flaw::c_array;

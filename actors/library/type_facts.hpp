@@ -136,10 +136,7 @@ constexpr type_facts::kind kind_of() {
   else if constexpr (!requires { typename T::key_type; })
     return is_bytes<T> ? kind::bytes : kind::list;
   else
-    return requires(T all, typename T::value_type one) {
-      *all.insert(std::move(one));
-    }
-  ? kind::multiset : kind::set;
+    return requires(T all, typename T::value_type one) { *all.insert(std::move(one)); } ? kind::multiset : kind::set;
 }
 
 template <class T, class... Parts>

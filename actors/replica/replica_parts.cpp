@@ -498,10 +498,9 @@ message<schema::Performed> replica::progress_report() const {
 
 /// `on_entered` runs in the replica's thread.
 std::unique_ptr<worker> replica::make_worker(std::function<void()> on_entered) {
-  return environment_->make_worker(
-    [self = address(), then = [on_entered = std::move(on_entered)](const caf::error&) { on_entered(); }] {
-      disk::completion{caf::actor_cast<caf::actor>(self), then}.notify({});
-    });
+  return environment_->make_worker([self = address(), then = [on_entered = std::move(on_entered)](const caf::error&) {
+    on_entered();
+  }] { disk::completion{caf::actor_cast<caf::actor>(self), then}.notify({}); });
 }
 
 void replica::use_readers(unsigned threads) {

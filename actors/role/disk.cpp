@@ -59,8 +59,7 @@ uint64_t disk::used_bytes(const std::filesystem::path& directory) {
 }
 
 void disk::append(records batch, completion done) {
-  submit(
-    lane::durable, [batch = std::move(batch)] { return batch.append(); }, std::move(done));
+  submit(lane::durable, [batch = std::move(batch)] { return batch.append(); }, std::move(done));
 }
 
 unfinished_file::unfinished_file(disk& files, const std::filesystem::path& path, const char* kind)

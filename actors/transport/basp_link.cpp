@@ -63,9 +63,7 @@ bool basp_link::send_frequent(caf::actor_id to, const caf::mailbox_element& elem
       || lanes_.has_sender(sender.id()))
     return false;
   header frame{basp::message_type::direct_message, 0, 0, element.mid.integer_value(), sender.id(), to};
-  auto choose_buffer = [this](link_lane lane, size_t bytes) -> auto& {
-    return buffer_for(lane, bytes);
-  };
+  auto choose_buffer = [this](link_lane lane, size_t bytes) -> auto& { return buffer_for(lane, bytes); };
   if (!basp_codec::write_frequent(choose_buffer, frame, element.content(), sent_))
     return false;
   note_output(!may_wait(element.content()));

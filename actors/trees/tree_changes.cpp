@@ -86,7 +86,7 @@ node* merge(node* left, node* right, tree_garbage& garbage) {
 /// Merges the children in [first, last) with their neighbours where they are small.
 void merge_small(branch& parent, size_t first, size_t last, tree_garbage& garbage) {
   for (auto right = std::min<size_t>(last + 1, parent.count); right-- > std::max<size_t>(first, 1);)
-    if (auto* a = parent.slots[right - 1].to, *b = parent.slots[right].to; fit_together(a, b))
+    if (auto *a = parent.slots[right - 1].to, *b = parent.slots[right].to; fit_together(a, b))
       parent.replace(right - 1, right + 1, replacement{}.add(merge(a, b, garbage)).all());
 }
 

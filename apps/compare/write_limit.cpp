@@ -158,7 +158,7 @@ private:
       --missing_syncs_;
     } else if (descriptor != ring_.ring_fd) {
       read_client(descriptor);
-    } else if (io_uring_cqe * done; io_uring_peek_cqe(&ring_, &done) == 0) {
+    } else if (io_uring_cqe* done; io_uring_peek_cqe(&ring_, &done) == 0) {
       require(done->res == static_cast<int>(syncing_.bytes->padded_size()), "write");
       io_uring_cqe_seen(&ring_, done);
       --missing_syncs_;

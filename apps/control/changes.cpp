@@ -58,8 +58,9 @@ void note_interruption() {
 /// Reports why the command stops waiting, and whether the change may still be decided. `missed`: a reply was lost.
 int stop_waiting(std::string why, uint64_t configuration, bool missed, bool json) {
   why +=
-    configuration > 0 ? fmt::format(
-      "; the change was proposed as configuration {}, and may still be decided; repeat the command to wait for it", configuration)
+    configuration > 0
+      ? fmt::format("; the change was proposed as configuration {}, and may still be decided; repeat the command to wait for it",
+                    configuration)
     : missed ? "; the change may have been proposed, and may still be decided; check synod-ctl status"
              : "; nothing was proposed";
   return print_outcome(schema::ChangeState::Outcome::WAITS, why, json);

@@ -26,9 +26,9 @@ std::optional<std::string> why_always_needed(const std::string& name, const std:
   for (auto& role : needed) {
     auto has_role = [&](auto& report) { return report.node.has(role); };
     auto count = std::count_if(reports.begin(), reports.end(), has_role);
-    if (count < (role == "acceptor" ? 3 : 2) && std::any_of(reports.begin(), reports.end(), [&](auto& report) {
-          return report.node.name == name && has_role(report);
-        }))
+    if (count < (role == "acceptor" ? 3 : 2)
+        && std::any_of(
+          reports.begin(), reports.end(), [&](auto& report) { return report.node.name == name && has_role(report); }))
       return "the cluster has no spare " + role + ", so waiting does not help";
   }
   return std::nullopt;

@@ -357,9 +357,7 @@ group_summaries summarize_groups(const std::vector<std::vector<node_report>>& gr
     for (auto& cause : causes.back())
       groups_with[{cause.code, cause.node}].insert(group);
   }
-  auto sharing = [&](const cluster_problem& cause) -> auto& {
-    return groups_with.at({cause.code, cause.node});
-  };
+  auto sharing = [&](const cluster_problem& cause) -> auto& { return groups_with.at({cause.code, cause.node}); };
   group_summaries all;
   std::set<const void*> reported;
   for (unsigned group = 0; group < groups.size(); ++group) {

@@ -328,8 +328,7 @@ private:
     auto sql = statements_.latest_sql();
     restart_transaction(true);
     auto text = "its last statement was: " + excerpt(sql, max_sql_bytes);
-    std::ranges::replace_if(
-      text, [](unsigned char letter) { return letter < ' '; }, ' ');
+    std::ranges::replace_if(text, [](unsigned char letter) { return letter < ' '; }, ' ');
     transaction_lost lost{std::make_exception_ptr(std::runtime_error{text})};
     lost.explain = [this, text,
                     own_sql = std::string{sql}] { // The interrupt has also undone the uncommitted changes of the schema.

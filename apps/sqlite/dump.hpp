@@ -43,8 +43,8 @@ std::vector<schema_entry> dumped_entries(const connection& from);
 
 /// Returns a dump of the file's last commit. It has a connection of its own, so commands can continue. The WAL cannot be reused
 /// meanwhile, so it grows. Calls `on_error` before it throws a `native_error`.
-std::unique_ptr<snapshot_source> export_file(
-  const std::filesystem::path& file, std::function<void(const native_error&)> on_error = [](auto&) {});
+std::unique_ptr<snapshot_source>
+export_file(const std::filesystem::path& file, std::function<void(const native_error&)> on_error = [](auto&) {});
 
 /// Fills a database from the chunks of a `dump_reader`, and syncs it. The file has no journal meanwhile, so the caller must
 /// discard it after an error or a crash. Throws `native_error`, `sql_error`, `decode_error`, or the exception of a user's

@@ -34,8 +34,8 @@ using row_view = std::span<const value_view>;
 
 template <class T>
 constexpr bool is_scalar =
-  std::is_arithmetic_v<
-    T> || std::is_enum_v<T> || encoding::internal::is_time<T> || is_a<T, std::optional> || std::is_same_v<T, std::string> || std::is_same_v<T, blob> || std::is_same_v<T, value>;
+  std::is_arithmetic_v<T> || std::is_enum_v<T> || encoding::internal::is_time<T> || is_a<T, std::optional>
+  || std::is_same_v<T, std::string> || std::is_same_v<T, blob> || std::is_same_v<T, value>;
 
 template <class T>
 constexpr bool holds_null = is_a<T, std::optional> || std::is_same_v<T, value>;

@@ -6,8 +6,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     auto& made = *new synod::test::monitor_fixture;
     made.start_node();
     return made;
-  }
-  ();
+  }();
   if (size == 0)
     return 0;
   auto id = ++port.last_client;

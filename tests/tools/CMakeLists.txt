@@ -5,7 +5,6 @@ foreach(subject calls threads)
 endforeach()
 
 add_test(NAME format COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-format) # A script named `format` would shadow <format>.
-set_tests_properties(format PROPERTIES SKIP_RETURN_CODE 77)
 add_test(NAME source-mutants-match COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/source-mutants --check)
 if(SYNOD_STORE AND NOT CMAKE_CROSSCOMPILING)
   cmake_path(GET SYNOD_lua5.1_LIBRARY PARENT_PATH lua_directory)

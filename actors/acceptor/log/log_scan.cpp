@@ -97,9 +97,7 @@ private:
     auto first = record_at(bytes, salvaged, {number, 0}, true);
     if (!first || first->kind != record_kind::segment_start)
       return false;
-    return message<schema::SegmentStart> {
-      check(first->content, *schema_of(first->kind))
-      } -> getSize() > file.size();
+    return message<schema::SegmentStart>{check(first->content, *schema_of(first->kind))}->getSize() > file.size();
   }
 
   caf::error read_segment(uint64_t number) {

@@ -63,7 +63,8 @@ public:
   local_cluster(const registry& known, const machine<State>& described, size_t size, local_cluster_options options = {})
     : basic_local_cluster{&known, &described, size, std::move(options)} {}
   /// With any state machine of `known`. Clients then offer `call_words` and `query_words`.
-  local_cluster(const registry& known, size_t size, local_cluster_options options = {}) requires std::is_void_v<State>
+  local_cluster(const registry& known, size_t size, local_cluster_options options = {})
+    requires std::is_void_v<State>
     : basic_local_cluster{&known, nullptr, size, std::move(options)} {}
   /// \cond
   local_cluster(const registry* known, const basic_machine* described, local_cluster_options options, const cluster& derived)

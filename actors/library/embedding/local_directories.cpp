@@ -43,8 +43,7 @@ void prepare_directories(cluster& file, const std::filesystem::path& parent) {
     if (auto defect = node.defect())
       throw start_error{*defect, true};
     throw_start_error(locks.emplace_back().acquire(node.path()));
-    throw_start_error(node.open(
-      files, [&] { return ++next_id; }, uint64_t{random_node_id()} << 32 | random_node_id()));
+    throw_start_error(node.open(files, [&] { return ++next_id; }, uint64_t{random_node_id()} << 32 | random_node_id()));
   }
   auto found = cluster_of_nodes(nodes, file);
   for (auto& described : file.nodes) {

@@ -206,7 +206,8 @@ public:
   node(const registry& known, const machine<State>& described, node_options options)
     : basic_node{&known, &described, std::move(options)} {}
   /// With any state machine of `known`. The client then offers `call_words` and `query_words`.
-  node(const registry& known, node_options options) requires std::is_void_v<State>
+  node(const registry& known, node_options options)
+    requires std::is_void_v<State>
     : basic_node{&known, nullptr, std::move(options)} {}
   /// \cond
   node(const registry* known, const basic_machine* described, node_options options, const cluster& derived,

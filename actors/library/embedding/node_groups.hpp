@@ -75,7 +75,8 @@ public:
   node_groups(const registry& known, const machine<State>& described, node_options options)
     : basic_node_groups{&known, &described, std::move(options), make_node} {}
   /// With any state machine of `known`. The clients then offer `call_words` and `query_words`.
-  node_groups(const registry& known, node_options options) requires std::is_void_v<State>
+  node_groups(const registry& known, node_options options)
+    requires std::is_void_v<State>
     : basic_node_groups{&known, nullptr, std::move(options), make_node} {}
   /// \cond
   node_groups(const registry* known, const basic_machine* described, node_options options, const hooks_factory& hooks_of)

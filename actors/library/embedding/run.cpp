@@ -124,7 +124,7 @@ sigset_t block_signals(on_hangup hangup) {
   sigemptyset(&waited_for);
   sigaddset(&waited_for, SIGTERM);
   sigaddset(&waited_for, SIGINT);
-  struct sigaction inherited {};
+  struct sigaction inherited{};
   ::sigaction(SIGHUP, nullptr, &inherited);
   if (hangup == on_hangup::reload || inherited.sa_handler != SIG_IGN) // nohup must prevent a stop.
     sigaddset(&waited_for, SIGHUP);

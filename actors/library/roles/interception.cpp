@@ -194,8 +194,7 @@ void interception::send_envelope(node_id relay, const diverted_message& onward, 
   envelope->setHops(hops);
   envelope->setSender(own_node_);
   envelope->setSentAtMs(static_cast<uint64_t>(now().time_since_epoch() / std::chrono::milliseconds{1}));
-  step_observer::send_from(
-    onward.cause, [&] { caf::anon_send(handle, envelope.finish(), onward.pvalue()); }, onward.is_forged);
+  step_observer::send_from(onward.cause, [&] { caf::anon_send(handle, envelope.finish(), onward.pvalue()); }, onward.is_forged);
 }
 
 // -- peers --------------------------------------------------------------------

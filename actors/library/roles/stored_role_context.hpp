@@ -9,8 +9,9 @@ namespace synod {
 class stored_role_context {
 public:
   explicit stored_role_context(const role_context& from)
-    : self_{from.self}, options_{from.options}, context_{self_,       options_,  from.environment, from.has_stored,
-                                                         from.actors, from.role, from.known,       from.tenure} {}
+    : self_{from.self},
+      options_{from.options},
+      context_{self_, options_, from.environment, from.has_stored, from.actors, from.role, from.known, from.tenure} {}
   stored_role_context(const stored_role_context&) = delete;
 
   const role_context& get() const { return context_; }

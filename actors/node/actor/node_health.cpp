@@ -20,7 +20,7 @@ node_health::node_health(node_actor::base& actor, const node_actor_options& opti
 }
 
 /// Returns whether the role's definition sets the flag. The actor directory and the embedded client have no definition.
-bool node_health::defines(const std::string& name, bool role_definition::*flag) const {
+bool node_health::defines(const std::string& name, bool role_definition::* flag) const {
   auto* definition = options_.definitions->role(name);
   return definition && definition->*flag;
 }

@@ -47,7 +47,7 @@ public:
   void on_stopping(node_id stopping);
 
 private:
-  bool defines(const std::string& name, bool role_definition::*flag) const;
+  bool defines(const std::string& name, bool role_definition::* flag) const;
   health_probes::time_point running_time() const { return options_.host->running_time(actor_.clock()); }
   node_weaknesses weaknesses() const;
   void store_crashes(uint32_t count);

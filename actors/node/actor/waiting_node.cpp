@@ -81,17 +81,13 @@ private:
     for (auto& node : rule_.peers())
       request(connectors_.at(node.name), caf::infinite, caf::connect_atom::value, node.address.host, node.address.port)
         .then([this, node](const caf::strong_actor_ptr& actor) { ask(node.name, actor); },
-              [this, node](const caf::error& why) {
-                on_answer(node.name, nullptr, {{}, text_of(why)});
-              });
+              [this, node](const caf::error& why) { on_answer(node.name, nullptr, {{}, text_of(why)}); });
   }
 
   void ask(const std::string& peer_name, const caf::strong_actor_ptr& actor) {
     request(caf::actor_cast<node_actor>(actor), reply_timeout, caf::get_atom::value)
       .then([=, this](const message<schema::Hello>& hello) { on_answer(peer_name, actor, {hello}); },
-            [=, this](const caf::error&) {
-              on_answer(peer_name, actor, {{}, "it does not answer"});
-            });
+            [=, this](const caf::error&) { on_answer(peer_name, actor, {{}, "it does not answer"}); });
   }
 
   void on_answer(const std::string& peer_name, const caf::strong_actor_ptr& actor, admission::answer received) {

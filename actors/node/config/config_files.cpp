@@ -30,8 +30,8 @@ caf::error bad_config_file(const std::filesystem::path& file, const std::string&
 
 /// A container's volumes are often writable by mode, but mounted read-only.
 bool lets_everybody_replace_files(const std::filesystem::path& directory) {
-  struct stat info {};
-  struct statvfs mounted {};
+  struct stat info{};
+  struct statvfs mounted{};
   return ::stat(directory.c_str(), &info) == 0 && (info.st_mode & (S_IWOTH | S_ISVTX)) == S_IWOTH
          && ::statvfs(directory.c_str(), &mounted) == 0 && (mounted.f_flag & ST_RDONLY) == 0;
 }
@@ -44,7 +44,7 @@ caf::expected<std::string> read_config_file(const std::filesystem::path& file, o
   if (opened < 0)
     return unreadable(std::strerror(errno));
   auto closer = caf::detail::make_scope_guard([opened] { ::close(opened); });
-  struct stat info {};
+  struct stat info{};
   if (::fstat(opened, &info) != 0 || !S_ISREG(info.st_mode))
     return unreadable("expected a regular file");
   if (allowed != others_may::write && (info.st_mode & S_IWOTH) != 0)

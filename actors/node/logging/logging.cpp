@@ -23,7 +23,7 @@ namespace {
 class standard_error {
 public:
   standard_error() {
-    struct stat what {};
+    struct stat what{};
     if (::fstat(STDERR_FILENO, &what) != 0)
       return;
     is_socket_ = S_ISSOCK(what.st_mode);

@@ -44,7 +44,7 @@ void feed_watchdog() {
 /// The variable is inherited, so it may describe the standard error of another process.
 bool logs_to_journal() {
   auto* stream = std::getenv("JOURNAL_STREAM");
-  struct stat own {};
+  struct stat own{};
   return stream && ::fstat(STDERR_FILENO, &own) == 0 && stream == std::to_string(own.st_dev) + ":" + std::to_string(own.st_ino);
 }
 

@@ -43,9 +43,10 @@ public:
   /// The report of a crash names `group`.
   operation_watchdog(std::shared_ptr<watchdog> owner, std::shared_ptr<operation_tracker> tracker, std::optional<unsigned> group,
                      callbacks host)
-    : tracker_{std::move(tracker)}, tracked_{*tracker_, group}, host_{std::move(host)}, check_{std::move(owner), [this] {
-                                                                                                 sample();
-                                                                                               }} {}
+    : tracker_{std::move(tracker)},
+      tracked_{*tracker_, group},
+      host_{std::move(host)},
+      check_{std::move(owner), [this] { sample(); }} {}
 
   /// Writes the note, unless the replica has done so. Call it when the replica has stopped, whatever the reason. Blocks.
   void leave_note();

@@ -27,7 +27,7 @@ std::filesystem::path path_of_page(const std::filesystem::path& directory, uint6
 }
 
 bool is_on_tmpfs(int file) {
-  struct statfs found {};
+  struct statfs found{};
   return ::fstatfs(file, &found) == 0 && found.f_type == TMPFS_MAGIC;
 }
 

@@ -321,9 +321,8 @@ private:
   }
 
   bool has_majority() const {
-    auto& newest = *std::ranges::max_element(nodes_, {}, [](auto& node) {
-      return std::pair{!node.members.empty(), node.members.number()};
-    });
+    auto& newest =
+      *std::ranges::max_element(nodes_, {}, [](auto& node) { return std::pair{!node.members.empty(), node.members.number()}; });
     node_set with_log;
     for (auto& node : nodes_)
       if (node.has_log)

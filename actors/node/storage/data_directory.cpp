@@ -270,8 +270,8 @@ namespace {
 
 /// Returns whether the path still refers to the open descriptor.
 bool is_at(int opened, const fs::path& path) {
-  struct stat held {};
-  struct stat named {};
+  struct stat held{};
+  struct stat named{};
   return ::fstat(opened, &held) == 0 && ::stat(path.c_str(), &named) == 0 && held.st_dev == named.st_dev
          && held.st_ino == named.st_ino;
 }

@@ -29,7 +29,7 @@ caf::expected<std::vector<std::string>> local_disk::list(const fs::path& directo
 }
 
 caf::error local_disk::make_directory(const fs::path& directory) {
-  struct stat info {};
+  struct stat info{};
   if (::stat(directory.c_str(), &info) == 0)
     return S_ISDIR(info.st_mode) ? sync_directory(directory) : runtime_failure(directory.string() + ": is not a directory");
   auto parent = directory.parent_path();
@@ -61,7 +61,7 @@ caf::expected<std::unique_ptr<disk::file>> local_disk::open(const fs::path& path
     number = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (number < 0)
     return file_problem(path, "cannot open");
-  struct stat info {};
+  struct stat info{};
   if (::fstat(number, &info) != 0) {
     auto failure = file_problem(path, "cannot stat");
     ::close(number);
@@ -107,7 +107,7 @@ caf::error local_disk::sync_directory(const fs::path& directory) {
 }
 
 caf::expected<uint64_t> local_disk::free_bytes(const fs::path& directory) {
-  struct statvfs found {};
+  struct statvfs found{};
   if (::statvfs(directory.c_str(), &found) != 0)
     return file_problem(directory, "cannot determine free disk space");
   if (found.f_files > 0 && found.f_favail == 0) // Out of inodes. Some file systems report no inode count.

@@ -17,7 +17,7 @@ constexpr mode_t rights_of_others = S_IRWXG | S_IRWXO;
 
 /// Returns whether the mode has changed. Kubernetes gives a volume to root and to the process's group, which causes no warning.
 bool restrict_to_owner(const fs::path& directory, spdlog::logger& log, bool may_change = true) {
-  struct stat found {};
+  struct stat found{};
   if (::stat(directory.c_str(), &found) != 0 || (found.st_mode & rights_of_others) == 0)
     return false;
   if (may_change && ::chmod(directory.c_str(), found.st_mode & ALLPERMS & ~rights_of_others) == 0)
@@ -31,7 +31,7 @@ bool restrict_to_owner(const fs::path& directory, spdlog::logger& log, bool may_
 
 /// An operator may link a role's directory to another disk. A link of another user could point anywhere.
 bool has_trusted_owner(const fs::path& entry) {
-  struct stat found {};
+  struct stat found{};
   return ::lstat(entry.c_str(), &found) == 0 && (!S_ISLNK(found.st_mode) || found.st_uid == 0 || found.st_uid == ::geteuid());
 }
 

@@ -52,10 +52,13 @@ public:
 
   /// Returns true if the replica should pause for a client that is over the limit but is acknowledging.
   bool should_pause(time_point now) const {
-    return now < latest_pause_end_ && std::any_of(all_.begin(), all_.end(), [&](auto& entry) {
-             return entry.second.unacknowledged() >= limit_bytes_ && now - entry.second.last_ack < ack_timeout
-                    && now - entry.second.last_below_limit < max_pause;
-           });
+    return now < latest_pause_end_
+           && std::any_of(
+             all_.begin(), all_.end(),
+             [&](auto& entry) {
+               return entry.second.unacknowledged() >= limit_bytes_ && now - entry.second.last_ack < ack_timeout
+                      && now - entry.second.last_below_limit < max_pause;
+             });
   }
   static constexpr std::chrono::seconds max_pause{2};
 

@@ -196,8 +196,7 @@ private:
       return !into_ || restore_sessions(*body, into_->sessions);
     }
     if (found.kind == record_kind::snapshot_notifications)
-      return !into_
-             || into_->notifications.restore(view(borrowed<schema::SnapshotNotifications> { found.content } -> getPacked()));
+      return !into_ || into_->notifications.restore(view(borrowed<schema::SnapshotNotifications>{found.content}->getPacked()));
     if (found.kind != record_kind::snapshot_end)
       return false;
     borrowed<schema::SnapshotEnd> body{found.content};

@@ -183,8 +183,8 @@ void state_loader::describe(status_entries& to) const {
              failure_ ? "the replica of this node has failed to load its state, and fetches a snapshot: " + text_of(failure_)
                           + "; if no replica has a state, restore the cluster"
                       : fmt::format(
-                        "the replica of this node is loading a snapshot: {} %, {} of {} MiB; its other roles work; wait for it",
-                        percent(), loaded_bytes() >> 20, bytes >> 20));
+                          "the replica of this node is loading a snapshot: {} %, {} of {} MiB; its other roles work; wait for it",
+                          percent(), loaded_bytes() >> 20, bytes >> 20));
 }
 
 } // namespace synod

@@ -20,8 +20,7 @@ bool is_synod_type(const std::type_info* type) {
   using ids = caf::id_block::synod;
   static const auto* const all = []<size_t... Is>(std::index_sequence<Is...>) {
     return new absl::flat_hash_set<const std::type_info*>{&typeid(typename caf::type_by_id<ids::begin + Is>::type)...};
-  }
-  (std::make_index_sequence<ids::end - ids::begin>{});
+  }(std::make_index_sequence<ids::end - ids::begin>{});
   return all->contains(type);
 }
 

@@ -133,7 +133,7 @@ tracked_replica::~tracked_replica() {
 }
 
 void report_crashing_commands() {
-  struct sigaction report {};
+  struct sigaction report{};
   report.sa_handler = on_fatal_signal;
   report.sa_flags = SA_ONSTACK;
   for (auto number : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT})

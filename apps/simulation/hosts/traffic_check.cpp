@@ -53,7 +53,7 @@ void traffic_check::count(const delivery& value, uint64_t bytes, uint64_t sent_b
 
 void traffic_check::count_pvalues(uint32_t to, capnp::List<capnp::Data>::Reader encoded) {
   for (auto pvalue : encoded)
-    count({to, 'p', borrowed<schema::Pvalue>{words_of(pvalue)} -> getSlot()}, pvalue.size(), pvalue.size());
+    count({to, 'p', borrowed<schema::Pvalue>{words_of(pvalue)}->getSlot()}, pvalue.size(), pvalue.size());
 }
 
 void traffic_check::stop() {

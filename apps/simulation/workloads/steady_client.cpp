@@ -123,7 +123,7 @@ void steady_client::send_probe(probe& probe) {
   }
 }
 
-void steady_client::on_reply(uint64_t number, bool probe::*which) {
+void steady_client::on_reply(uint64_t number, bool probe::* which) {
   for (auto& [node, pending_probe] : probes_)
     if (pending_probe.number == number) {
       pending_probe.*which = true;

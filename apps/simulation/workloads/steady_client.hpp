@@ -54,7 +54,7 @@ private:
   void retry_service();
   void retry_final_reads();
   void send_probe(probe& probe);
-  void on_reply(uint64_t number, bool probe::*which);
+  void on_reply(uint64_t number, bool probe::* which);
 
   run_context& context_;
   std::string name_ = "steady client";

@@ -60,7 +60,6 @@ int main(int argc, char** argv) try {
   return synod::exit_status::clean;
 } catch (const std::exception& why) {
   std::string text = why.what(); // The text may quote the input, whose control characters must not reach a terminal.
-  std::ranges::replace_if(
-    text, [](unsigned char letter) { return (letter < ' ' && letter != '\n') || letter == 0x7f; }, '?');
+  std::ranges::replace_if(text, [](unsigned char letter) { return (letter < ' ' && letter != '\n') || letter == 0x7f; }, '?');
   return synod::failure(text);
 }

@@ -344,9 +344,8 @@ void client_table::limit_unread() {
     auto bytes_of = [](auto& entry) { return entry.second.unread_bytes + entry.second.input_bytes; };
     auto largest = std::ranges::max_element(clients_, {}, bytes_of);
     if (turns_.has_latest_turn(largest->first)) // Otherwise silent clients would block every command that is larger than theirs.
-      largest = std::ranges::max_element(clients_, {}, [&](auto& entry) {
-        return std::pair{turns_.was_overtaken(entry.first), bytes_of(entry)};
-      });
+      largest = std::ranges::max_element(
+        clients_, {}, [&](auto& entry) { return std::pair{turns_.was_overtaken(entry.first), bytes_of(entry)}; });
     shared_.warn(largest->second.input_bytes > largest->second.unread_bytes
                    ? "disconnected the client with the largest unfinished command or transaction because unread-limit is exceeded"
                    : "disconnected the client with the most unread replies because unread-limit is exceeded",

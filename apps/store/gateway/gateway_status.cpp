@@ -28,8 +28,7 @@ public:
 
   void line(std::string_view name, const auto& value) {
     auto added = fmt::format("{}:{}", name, value);
-    std::replace_if(
-      added.begin(), added.end(), [](char letter) { return letter == '\r' || letter == '\n'; }, ' ');
+    std::replace_if(added.begin(), added.end(), [](char letter) { return letter == '\r' || letter == '\n'; }, ' ');
     built_.back().lines.append(added).append("\r\n");
   }
 

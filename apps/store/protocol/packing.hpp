@@ -74,9 +74,7 @@ struct unpacker {
     rest = {from, end};
     return value;
   }
-  std::string_view text() {
-    return raw(varint());
-  }
+  std::string_view text() { return raw(varint()); }
   std::string_view raw(size_t size) {
     if (size > rest.size())
       fail("packed bytes are missing");
@@ -86,9 +84,7 @@ struct unpacker {
   }
 
 private:
-  [[noreturn, gnu::cold]] static void fail(const char* why) {
-    throw std::out_of_range{why};
-  }
+  [[noreturn, gnu::cold]] static void fail(const char* why) { throw std::out_of_range{why}; }
 };
 
 } // namespace synod::redis

@@ -77,8 +77,7 @@ std::string_view paid_text(lua_State* lua, int index) {
 /// Returns the string on top as one line. The result is valid until `script_run::text` changes.
 const std::string& top_as_line(lua_State* lua) {
   auto line = running->text.clear().append(paid_text(lua, -1));
-  std::replace_if(
-    line.begin(), line.end(), [](char letter) { return letter == '\r' || letter == '\n'; }, ' ');
+  std::replace_if(line.begin(), line.end(), [](char letter) { return letter == '\r' || letter == '\n'; }, ' ');
   return running->text.get();
 }
 

@@ -56,8 +56,7 @@ void guard(lua_State* lua, const char* name) {
   if (!lua_getupvalue(lua, -1, 1))
     lua_pushnil(lua);
   lua_insert(lua, -2);
-  lua_pushcclosure(
-    lua, [](lua_State* state) { return Check(state), lua_tocfunction(state, lua_upvalueindex(2))(state); }, 2);
+  lua_pushcclosure(lua, [](lua_State* state) { return Check(state), lua_tocfunction(state, lua_upvalueindex(2))(state); }, 2);
   lua_setfield(lua, -2, name);
 }
 

@@ -296,8 +296,7 @@ void machine::perform_whole(const command& found, arguments args, reply result) 
 void machine::perform_in_transaction(const command& found, arguments args, reply result) {
   auto perform_or_abort = [&] {
     limit_use used;
-    reply_or_refuse(
-      result, budget_, [&] { with_budget_of(found, used, [&] { perform(found, args, result); }); }, &*transaction_);
+    reply_or_refuse(result, budget_, [&] { with_budget_of(found, used, [&] { perform(found, args, result); }); }, &*transaction_);
   };
   if (found.is_scripting && found.apply)
     perform_or_abort();

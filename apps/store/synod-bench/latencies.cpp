@@ -14,7 +14,7 @@ constexpr double precision = 1.01;
 
 latencies::latencies()
   : buckets_{std::make_tuple(
-    axis{static_cast<unsigned>(std::ceil(std::log(longest / shortest) / std::log(precision))), shortest, longest})} {}
+      axis{static_cast<unsigned>(std::ceil(std::log(longest / shortest) / std::log(precision))), shortest, longest})} {}
 
 void latencies::add(double microseconds, uint64_t times) {
   buckets_(boost::histogram::weight(times), std::clamp(microseconds, shortest, longest * 0.999));

@@ -39,8 +39,7 @@ double microseconds(load::clock::duration length) {
 std::string kind_of(std::string_view error) {
   constexpr size_t limit = 32;
   std::string kind{error.substr(0, std::min(error.find(' '), limit))};
-  std::replace_if(
-    kind.begin(), kind.end(), [](char c) { return c < '!' || c > '~'; }, '?');
+  std::replace_if(kind.begin(), kind.end(), [](char c) { return c < '!' || c > '~'; }, '?');
   return kind.empty() ? "(no text)" : kind;
 }
 
@@ -86,8 +85,7 @@ caf::error load::run() {
     auto& handle = signals_[i++];
     uv_signal_init(&loop_, &handle);
     handle.data = this;
-    uv_signal_start(
-      &handle, [](uv_signal_t* signal, int) { static_cast<load*>(signal->data)->stop(); }, number);
+    uv_signal_start(&handle, [](uv_signal_t* signal, int) { static_cast<load*>(signal->data)->stop(); }, number);
   }
   uv_timer_start(
     &timer_, [](uv_timer_t* timer) { static_cast<load*>(timer->data)->on_tick(); }, tick_interval.count(), tick_interval.count());

@@ -58,8 +58,7 @@ void expect_unready_when_alone(scripted_cluster& cluster, const std::function<vo
 }
 
 void peers_are_killed(scripted_cluster& cluster) {
-  expect_unready_when_alone(
-    cluster, [&](node peer) { cluster.kill(peer); }, [&](node peer) { cluster.start(peer); });
+  expect_unready_when_alone(cluster, [&](node peer) { cluster.kill(peer); }, [&](node peer) { cluster.start(peer); });
 }
 
 void peers_freeze(scripted_cluster& cluster) {

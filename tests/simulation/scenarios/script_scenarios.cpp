@@ -138,13 +138,11 @@ void retry_and_leave(scripted_cluster& cluster, const std::function<std::string(
 }
 
 void clients_retry_endless_script(scripted_cluster& cluster) {
-  retry_and_leave(
-    cluster, [](int) { return eval_of(endless); }, "script " + redis::sha1_of(source_of(endless)));
+  retry_and_leave(cluster, [](int) { return eval_of(endless); }, "script " + redis::sha1_of(source_of(endless)));
 }
 
 void clients_retry_varying_script(scripted_cluster& cluster) {
-  retry_and_leave(
-    cluster, [](int call) { return eval_of(endless - call); }, "script ");
+  retry_and_leave(cluster, [](int call) { return eval_of(endless - call); }, "script ");
 }
 
 // Each operand counts a million units, but needs little real time.
@@ -153,8 +151,7 @@ void clients_retry_long_command(scripted_cluster& cluster) {
   std::string command = "ZUNIONSTORE united 2500";
   for (int i = 0; i < 2500; ++i)
     command += " z";
-  retry_and_leave(
-    cluster, [&](int) { return command; }, "command zunionstore");
+  retry_and_leave(cluster, [&](int) { return command; }, "command zunionstore");
 }
 
 void slow_scripts_queue_up(scripted_cluster& cluster) {

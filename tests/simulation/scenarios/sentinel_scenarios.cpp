@@ -86,18 +86,15 @@ void reconnect(scripted_cluster& cluster, node victim) {
 }
 
 void master_is_killed(scripted_cluster& cluster) {
-  expect_switch(
-    cluster, 100ms, [&](node old) { cluster.kill(old); }, [&](node old) { cluster.start(old); });
+  expect_switch(cluster, 100ms, [&](node old) { cluster.kill(old); }, [&](node old) { cluster.start(old); });
 }
 
 void master_freezes(scripted_cluster& cluster) {
-  expect_switch(
-    cluster, 2250ms, [&](node old) { cluster.freeze(old); }, [&](node old) { cluster.host(old).pause(false); });
+  expect_switch(cluster, 2250ms, [&](node old) { cluster.freeze(old); }, [&](node old) { cluster.host(old).pause(false); });
 }
 
 void master_is_cut_off(scripted_cluster& cluster) {
-  expect_switch(
-    cluster, 2250ms, [&](node old) { cut_off(cluster, old); }, [&](node old) { reconnect(cluster, old); });
+  expect_switch(cluster, 2250ms, [&](node old) { cut_off(cluster, old); }, [&](node old) { reconnect(cluster, old); });
 }
 
 void master_stops(scripted_cluster& cluster) {

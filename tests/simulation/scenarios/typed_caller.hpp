@@ -18,9 +18,8 @@ public:
     : cluster_{cluster},
       queue_{std::make_shared<call_queue>(options, std::make_shared<spdlog::logger>("caller"))},
       client_{queue_, std::make_shared<const basic_machine>(described)} {
-    at_home([&] {
-      actor_ = queue_->attach({environment_ptr{}, &home_.process_environment()}, *cluster.context.drawn.config, 0);
-    });
+    at_home(
+      [&] { actor_ = queue_->attach({environment_ptr{}, &home_.process_environment()}, *cluster.context.drawn.config, 0); });
     connect(first);
   }
   ~typed_caller() {

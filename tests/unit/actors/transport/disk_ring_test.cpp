@@ -128,8 +128,7 @@ TEST_CASE_FIXTURE(fixture, "jobs submitted during a ring write run after it, in 
       return;
     files.append(records(1000), call(number + 1));
     files.append(records(10), call(number + 2));
-    files.submit(
-      disk::lane::durable, [] { return caf::error{}; }, call(number + 3));
+    files.submit(disk::lane::durable, [] { return caf::error{}; }, call(number + 3));
   });
   done.get_future().get();
   CHECK(completed.size() == 301);

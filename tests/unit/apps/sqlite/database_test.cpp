@@ -33,10 +33,7 @@ public:
   }
   /// Returns the error, or an empty text.
   std::string write(std::string_view sql, uint64_t seed = 1) {
-    return error_of([&] {
-      command(
-        true, [&] { execute(sql); }, seed);
-    });
+    return error_of([&] { command(true, [&] { execute(sql); }, seed); });
   }
   /// Returns the only value as text, or the error.
   std::string read(std::string_view sql) {

@@ -13,9 +13,7 @@ inline block_ptr numbered(int64_t number) {
 }
 
 inline int64_t number_of(const block_ptr& pvalue) {
-  return message<schema::Pvalue> {
-    pvalue
-    } -> getValue().getTime();
+  return message<schema::Pvalue>{pvalue}->getValue().getTime();
 }
 
 inline std::vector<int64_t> numbers(int64_t first, int64_t last) {

@@ -40,7 +40,7 @@ TEST_CASE("three nodes run in one process next to another actor system, and serv
     for (auto& change : changes.next().get())
       CHECK(change.value.total == next++);
   CHECK_THROWS_AS(connect(cluster.file, machine<counter>("other")), start_error);
-  struct sigaction handler {};
+  struct sigaction handler{};
   ::sigaction(SIGHUP, nullptr, &handler);
   CHECK((handler.sa_handler == SIG_DFL || handler.sa_handler == SIG_IGN));
 }

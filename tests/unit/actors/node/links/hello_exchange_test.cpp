@@ -92,7 +92,7 @@ TEST_CASE("a node that has joined a copy of the cluster is refused by the origin
     return config;
   };
   auto staging = with_change([](auto& nodes) { nodes[1].host = "127.0.0.2"; });
-  side c{"c"}, d{"d", staging}, changed_c{"c", with_change([](auto&nodes) { nodes.erase(nodes.begin()); })};
+  side c{"c"}, d{"d", staging}, changed_c{"c", with_change([](auto& nodes) { nodes.erase(nodes.begin()); })};
   CHECK(has(c.subject->check_address(*d.subject->opening(), *three_and_a_gateway()), "may belong to a copy of this cluster"));
   CHECK(has(changed_c.refusal_for(d), "belong to different clusters"));
   auto updated = three_and_a_gateway();

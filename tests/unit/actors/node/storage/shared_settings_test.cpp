@@ -39,9 +39,7 @@ TEST_CASE("a difference is reported with the lines of both sides") {
   CHECK(difference_by([](cluster& config) { config.nodes.pop_back(); }).find(" | (not set)") != std::string::npos);
   CHECK(difference_by([](cluster& config) { std::swap(config.nodes[0], config.nodes[1]); }).find("the first node is b")
         != std::string::npos);
-  CHECK(difference_by([](cluster& config) {
-          config.nodes[0].roles = {"replica", "gateway"};
-        }).find("node a has role acceptor")
+  CHECK(difference_by([](cluster& config) { config.nodes[0].roles = {"replica", "gateway"}; }).find("node a has role acceptor")
         != std::string::npos);
   CHECK(difference_by([](cluster& config) { config.role_options["replica"].set("window", int64_t{7}); }).find("WINDOW 7")
         != std::string::npos);

@@ -27,9 +27,7 @@ public:
         if (change.handle) // The peer has no handler for this message.
           send(caf::actor_cast<replica_actor>(change.handle), follow_atom_v, uint64_t{1});
       },
-      [this](status_atom) {
-        return role_status(name_.c_str(), {{"count", int64_t{1}}});
-      },
+      [this](status_atom) { return role_status(name_.c_str(), {{"count", int64_t{1}}}); },
     };
   }
   const char* name() const override { return "fragile"; }

@@ -18,11 +18,9 @@ constexpr interruption stuck{risky, interruption_cause::TIME_LIMIT, 2};
 
 struct process {
   explicit process(frontier_note before = {operation_id{1}})
-    : page{operation_tracker::private_page(owner, before)}, subject{{owner, page, 4min, [this](auto& words) {
-                                                                       return notes.push_back(
-                                                                                frontier_note::decode(words, owner)),
-                                                                              has_disk;
-                                                                     }}} {
+    : page{operation_tracker::private_page(owner, before)},
+      subject{
+        {owner, page, 4min, [this](auto& words) { return notes.push_back(frontier_note::decode(words, owner)), has_disk; }}} {
     subject.set_facts({.can_fail = true});
   }
   frontier_note end(std::optional<interruption_cause> cause) {
