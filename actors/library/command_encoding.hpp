@@ -5,6 +5,7 @@
 
 #include <span>
 #include <typeinfo>
+#include <utility>
 
 /// Each field of a command is one argument. Numbers and strings stay text, so `add{5}` is also the Redis command `ADD 5`. Other
 /// fields have the binary encoding. An optional string or number is also accepted as text, unless that starts with the byte 0
@@ -46,7 +47,7 @@ std::string to_argument(const T& value, bool is_command = true) {
   else if constexpr (is_integer<T>)
     return std::to_string(value);
   else if constexpr (std::is_enum_v<T>)
-    return encoding::to_argument(static_cast<std::underlying_type_t<T>>(value));
+    return encoding::to_argument(std::to_underlying(value));
   else if constexpr (is_a<T, std::chrono::duration>)
     return encoding::to_argument(value.count());
   else if constexpr (is_real<T>)

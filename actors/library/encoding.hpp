@@ -238,11 +238,10 @@ void write(writer& to, const T& value) {
   } else if constexpr (std::is_integral_v<T>) {
     to.number(static_cast<uint64_t>(value) << 1 ^ (value < 0 ? UINT64_MAX : 0));
   } else if constexpr (std::is_enum_v<T>) {
-    encoding::write(to, static_cast<std::underlying_type_t<T>>(value));
+    encoding::write(to, std::to_underlying(value));
   } else if constexpr (std::is_same_v<T, float> || std::is_same_v<T, double>) {
     // The sign and payload of a NaN differ between CPUs. The low bytes of most numbers are zero.
-    to.number(
-      __builtin_bswap64(std::bit_cast<uint64_t>(value == value ? double{value} : std::numeric_limits<double>::quiet_NaN())));
+    to.number(std::byteswap(std::bit_cast<uint64_t>(value == value ? double{value} : std::numeric_limits<double>::quiet_NaN())));
   } else if constexpr (is_bytes<T>) {
     to.text({reinterpret_cast<const char*>(value.data()), value.size()});
   } else if constexpr (is_a<T, std::chrono::duration>) {
@@ -299,7 +298,7 @@ void read(reader& from, T& value) {
     encoding::read(from, number);
     value = static_cast<T>(number);
   } else if constexpr (std::is_same_v<T, float> || std::is_same_v<T, double>) {
-    value = static_cast<T>(std::bit_cast<double>(__builtin_bswap64(from.number())));
+    value = static_cast<T>(std::bit_cast<double>(std::byteswap(from.number())));
   } else if constexpr (is_bytes<T>) {
     auto size = from.size();
     value.clear();

@@ -94,12 +94,12 @@ const reply_value& call_state::get() {
 }
 
 void call_state::drop_callback() {
-  absl::AnyInvocable<void()> dropped; // Destroyed after the lock is released.
+  std::move_only_function<void()> dropped; // Destroyed after the lock is released.
   std::lock_guard guard{mutex_};
   dropped.swap(callback_);
 }
 
-void call_state::then(absl::AnyInvocable<void()> callback) {
+void call_state::then(std::move_only_function<void()> callback) {
   std::unique_lock guard{mutex_};
   if (is_complete_) {
     guard.unlock();

@@ -3,8 +3,6 @@
 
 #include "synod/actors/library/result_encoding.hpp"
 
-#include <absl/functional/any_invocable.h>
-
 #include <atomic>
 #include <condition_variable>
 #include <exception>
@@ -48,7 +46,7 @@ public:
   bool is_ready() const { return is_complete_; }
   wait_status wait_for(std::chrono::nanoseconds limit);
   const reply_value& get();
-  void then(absl::AnyInvocable<void()> callback);
+  void then(std::move_only_function<void()> callback);
   void drop_callback();
 
 private:
@@ -64,7 +62,7 @@ private:
   std::atomic<bool> is_complete_ = false; // Once it is set, the outcome is constant and needs no lock.
   reply_value reply_;
   std::exception_ptr failure_;
-  absl::AnyInvocable<void()> callback_;
+  std::move_only_function<void()> callback_;
 };
 
 /// Returns true if this thread runs the function of a singleton, and its tenure has ended.

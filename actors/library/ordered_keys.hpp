@@ -4,6 +4,7 @@
 #include "synod/actors/library/encoded_types.hpp"
 
 #include <string_view>
+#include <utility>
 
 /// \cond
 /// These bytes exist only in memory, so the reader trusts them. No key is a prefix of another key of its type.
@@ -22,7 +23,7 @@ void write_key(std::string& to, const T& key) {
     for (auto i = sizeof(T); i-- > 0;)
       to += static_cast<char>((static_cast<uint64_t>(key) ^ key_sign<T>) >> 8 * i);
   } else if constexpr (std::is_enum_v<T>) {
-    internal::write_key(to, static_cast<std::underlying_type_t<T>>(key));
+    internal::write_key(to, std::to_underlying(key));
   } else if constexpr (std::is_same_v<T, std::string>) {
     write_key_text(to, key);
   } else if constexpr (is_a<T, std::chrono::duration>) {

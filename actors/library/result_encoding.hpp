@@ -3,6 +3,8 @@
 
 #include "synod/actors/library/command_encoding.hpp"
 
+#include <utility>
+
 namespace synod {
 
 /// A reply of a state machine, in the forms of Redis. Commands without types return it.
@@ -118,7 +120,7 @@ void write_result(result_writer& out, reply_value& to, const T& value, [[maybe_u
     if (std::is_unsigned_v<T> && to.integer < 0)
       to.shape = reply_value::meaning::big_number;
   } else if constexpr (std::is_enum_v<T>) {
-    internal::write_result(out, to, static_cast<std::underlying_type_t<T>>(value), depth);
+    internal::write_result(out, to, std::to_underlying(value), depth);
   } else if constexpr (is_a<T, std::chrono::duration>) {
     internal::write_result(out, to, value.count(), depth);
   } else if constexpr (is_a<T, std::chrono::time_point>) {

@@ -147,8 +147,9 @@ template <class T>
 constexpr bool check_type() {
   using result = decltype(find_flaw<T>());
   if constexpr (!is_flawless<result>)
-    if (!std::is_constant_evaluated()) // Only instantiates the function. A failed evaluation would add further errors.
+    if !consteval { // Only instantiates the function. A failed evaluation would add further errors.
       report_flaw(result{});
+    }
   return is_flawless<result>;
 }
 

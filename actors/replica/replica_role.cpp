@@ -83,8 +83,8 @@ void verify_snapshots(const stored_context& stored) {
                                                + std::to_string(found->slot_out)}
                         : finding{"replica", text_of(found.error()), true});
   }
-  auto has_database = std::ranges::count(*names, state_directory::name) > 0;
-  if (has_database && std::ranges::count(*names, state_directory::damage_file) > 0)
+  auto has_database = std::ranges::contains(*names, state_directory::name);
+  if (has_database && std::ranges::contains(*names, state_directory::damage_file))
     stored.report({"replica", "the database is damaged; the next start fetches the state of another replica", true});
   else if (has_database)
     stored.report({"replica", "the database in the directory 'state' was not checked; synod-ctl compare-states reads all of it"});

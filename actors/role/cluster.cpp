@@ -10,7 +10,7 @@
 namespace synod {
 
 std::string to_string(const endpoint& address) {
-  auto host = address.host.find(':') == std::string::npos ? address.host : "[" + address.host + "]";
+  auto host = address.host.contains(':') ? "[" + address.host + "]" : address.host;
   return host + ":" + std::to_string(address.port);
 }
 
@@ -22,7 +22,7 @@ std::optional<endpoint> parse_endpoint(const std::string& text, const char* defa
   auto port = colon == std::string::npos ? text : text.substr(colon + 1);
   if (host.starts_with('[') && host.ends_with(']'))
     host = host.substr(1, host.size() - 2);
-  else if (host.find(':') != std::string::npos)
+  else if (host.contains(':'))
     return std::nullopt;
   uint16_t number = 0;
   auto [end, failure] = std::from_chars(port.data(), port.data() + port.size(), number);

@@ -11,7 +11,7 @@ namespace synod {
 
 bool has_entry(disk& files, const std::filesystem::path& directory, std::string_view name) {
   auto names = files.list(directory);
-  return names && std::ranges::count(*names, name) > 0;
+  return names && std::ranges::contains(*names, name);
 }
 
 caf::error disk_full_error(std::string text) {

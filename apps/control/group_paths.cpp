@@ -18,13 +18,13 @@ paths_by_group parts_of_groups(const std::filesystem::path& directory) {
   paths_by_group parts;
   local_disk files;
   auto names = files.list(directory);
-  if (!names || std::ranges::count(*names, data_directory::identity_file) > 0)
+  if (!names || std::ranges::contains(*names, data_directory::identity_file))
     return parts;
   for (auto& name : *names)
     if (auto parsed = parse_group_name((directory / name).stem()); parsed && name.ends_with(backup_suffix))
       parts.emplace(parsed->group, directory / name);
   for (unsigned group = 0; group < max_groups; ++group)
-    if (auto name = std::to_string(group); std::ranges::count(*names, name) > 0)
+    if (auto name = std::to_string(group); std::ranges::contains(*names, name))
       parts.emplace(group, directory / name);
   return parts;
 }

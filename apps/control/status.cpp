@@ -333,7 +333,7 @@ namespace {
 std::optional<std::string> group_summary(reports_ref reports, const std::vector<cluster_problem>& shared) {
   auto leader = std::ranges::find_if(reports, &node_report::leads);
   auto is_known = [&](auto& report) {
-    return std::ranges::count(shared, report.node.name, &cluster_problem::node) > 0
+    return std::ranges::contains(shared, report.node.name, &cluster_problem::node)
            || (report.status && is_reliable(report) && report.status->getHealth().getNoWrites().size() == 0);
   };
   if (leader == reports.end() || !std::ranges::all_of(reports, is_known) || !upgrade_text(reports).empty()

@@ -62,7 +62,7 @@ value_view column_value(sqlite3_stmt* from, int index) {
 
 bool native_error::is_deterministic() const {
   constexpr int codes[] = {SQLITE_ERROR, SQLITE_CONSTRAINT, SQLITE_MISMATCH, SQLITE_RANGE, SQLITE_TOOBIG, SQLITE_AUTH};
-  return std::ranges::count(codes, primary_code()) > 0;
+  return std::ranges::contains(codes, primary_code());
 }
 
 void fail_with_exception(sqlite3_context* call) noexcept {

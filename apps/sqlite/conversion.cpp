@@ -201,7 +201,7 @@ void check_triggers_of(const std::string& table, const connection& trial, statem
     try {
       commands.run(sql, {}, true, nullptr);
     } catch (const std::runtime_error& why) { // Plain SQLite has the other errors too, as for a view without such a trigger.
-      if (std::string_view{why.what()}.find("is refused: the function") != std::string_view::npos)
+      if (std::string_view{why.what()}.contains("is refused: the function"))
         throw;
     }
 }

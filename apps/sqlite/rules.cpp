@@ -42,7 +42,7 @@ constexpr const char* tuning_pragmas[] = {
 constexpr const char* dump_advice = "; convert a .dump that has virtual tables with synod-sqlite to-backup";
 
 bool is_among(const auto& names, std::string_view name) {
-  return std::ranges::count(names, name) > 0;
+  return std::ranges::contains(names, name);
 }
 
 /// SQLite 3.40 reads past the end if the tokenizer `trigram` has an option without a value.

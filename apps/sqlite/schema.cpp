@@ -46,7 +46,7 @@ bool may_change_itself(const connection& in, const std::string& table) {
   for (size_t i = 0; i < reached.size(); ++i)
     if (auto next = all.extract(reached[i]))
       reached.insert(reached.end(), next.mapped().begin(), next.mapped().end());
-  return std::ranges::count(reached, table) > 0;
+  return std::ranges::contains(reached, table);
 }
 
 std::vector<schema_entry> search_tables(const connection& in) {
@@ -124,10 +124,10 @@ std::optional<std::string> commanded_search_table(const connection& in, const to
     if (sql[i].is("into")) {
       auto table = sql[i + 2].is(".") ? i + 3 : i + 1;
       auto columns = sql.group_at(sql[table + 1].is("as") ? table + 3 : table + 1);
-      auto has = [&](const std::string& name) { return std::ranges::count(columns, name, &token::name) > 0; };
+      auto has = [&](const std::string& name) { return std::ranges::contains(columns, name, &token::name); };
       auto name = sql[table].name();
       if (has(name) && (has("rank") || (columns.size() == 1 && !only_options))
-          && std::ranges::count(search_tables(in), name, &schema_entry::name) > 0)
+          && std::ranges::contains(search_tables(in), name, &schema_entry::name))
         return name;
     }
   return std::nullopt;

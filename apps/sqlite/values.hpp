@@ -6,6 +6,7 @@
 
 #include <span>
 #include <string_view>
+#include <utility>
 
 namespace synod::sqlite {
 
@@ -45,7 +46,7 @@ value_view view_of(const T& from) {
   if constexpr (std::is_null_pointer_v<T> || std::is_same_v<T, std::monostate> || std::is_same_v<T, std::nullopt_t>) {
     return {};
   } else if constexpr (std::is_enum_v<T>) {
-    return view_of(static_cast<std::underlying_type_t<T>>(from));
+    return view_of(std::to_underlying(from));
   } else if constexpr (std::is_integral_v<T>) {
     if (from > 0 && static_cast<int64_t>(from) < 0)
       throw sql_error{"a number is too large for SQLite, whose integers have 64 bits and a sign"};

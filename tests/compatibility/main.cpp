@@ -143,7 +143,7 @@ size_t count_differences(const fs::path& directory) {
   std::istringstream recorded{read_file(directory / "results.txt")};
   size_t lines = 0, differences = 0;
   for (std::string line; std::getline(recorded, line); ++lines) {
-    if (std::ranges::find(results, line) != results.end())
+    if (std::ranges::contains(results, line))
       continue;
     ++differences;
     auto subject = line.substr(0, line.find("=>") + 2);

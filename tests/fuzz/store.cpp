@@ -132,7 +132,7 @@ private:
     if (budget.exceeded())
       return;
     require(is_well_formed(built->asReader()), "a reply is malformed");
-    if (!is_query || command[0].find("rand") == std::string::npos) // Each replica makes its own random choices for queries.
+    if (!is_query || !command[0].contains("rand")) // Each replica makes its own random choices for queries.
       resp::writer{outcome_.replies, 3}.reply(built->asReader());
     auto has_script = std::ranges::any_of(args, [](auto word) { return word.starts_with("eval"); });
     if (found.command->spec.access != command_spec::write || (built->isError() && !has_script))

@@ -54,7 +54,7 @@ uint64_t recorded_seed(const std::string& table, const mutant& variant) {
 }
 
 bool is_listed(const mutant& variant, const std::string& check) {
-  return fmt::format(", {},", variant.found_by).find(", " + check + ',') != std::string::npos;
+  return fmt::format(", {},", variant.found_by).contains(", " + check + ',');
 }
 
 /// Tries the seeds from 1 to `max_runs`, with `first_seed` and 1 swapped. Returns the seed that has found the mutant, or 0.

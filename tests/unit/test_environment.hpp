@@ -45,7 +45,7 @@ public:
   std::string logged() const { return text_.str(); }
 
   /// Returns whether the line of an event contains `text`.
-  bool reported(std::string_view text) const { return events.find(text) != std::string::npos; }
+  bool reported(std::string_view text) const { return events.contains(text); }
 
   std::string events; ///< one line for each event
   int64_t wall_clock_ms = 1'000'000;

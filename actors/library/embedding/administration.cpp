@@ -204,7 +204,7 @@ std::string describe_omitted(embedding& host, const std::string& node, const clu
   std::string text;
   auto members = status(host, node).members;
   for (auto& listed : config.nodes)
-    if (!members.empty() && std::ranges::count(members, listed.name, &node_status::member::name) == 0)
+    if (!members.empty() && !std::ranges::contains(members, listed.name, &node_status::member::name))
       text += fmt::format("; node {} needs add_node(), because the list of node {} lacks it", listed.name,
                           config.bootstrap_node().name);
   return text;

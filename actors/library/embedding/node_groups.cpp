@@ -150,7 +150,7 @@ private:
     if (remaining.empty()) // The node joins again, like one without groups.
       return listed;
     for (auto group : listed)
-      if (std::ranges::count(remaining, group) == 0)
+      if (!std::ranges::contains(remaining, group))
         logger_or_none(options_.logger)
           ->warn(
             "this node was removed from group {0}, and does not run it; delete the group from its key 'groups', or delete {1} "

@@ -287,7 +287,7 @@ void fit_into_memory(cluster& config) {
   auto mebibytes = static_cast<int64_t>((memory_limits{}.lowest().value_or(UINT64_MAX) >> 20) / config.nodes.size());
   auto& options = config.machine_options;
   for (auto [name, divisor] : {std::pair{"store-limit", 3}, {"script-memory", 7}})
-    if (std::ranges::count(options.first_values(), name) > 0)
+    if (std::ranges::contains(options.first_values(), name))
       options.set(name, std::min(options.number(name), std::max<int64_t>(1, mebibytes / divisor) << 20));
 }
 

@@ -16,7 +16,7 @@ public:
   }
 };
 
-caf::error run_unless_dropped(const std::weak_ptr<absl::AnyInvocable<void()>>& job) try {
+caf::error run_unless_dropped(const std::weak_ptr<std::move_only_function<void()>>& job) try {
   if (auto held = job.lock())
     (*held)();
   return caf::none;
@@ -49,13 +49,13 @@ blocking_jobs::blocking_jobs(role_lifecycle_ptr role, const role_context& contex
     environment_{context.environment},
     thread_{context.jobs ? context.jobs : std::make_shared<job_thread>()} {}
 
-std::shared_ptr<call_state> blocking_jobs::submit(absl::AnyInvocable<void()> job) {
+std::shared_ptr<call_state> blocking_jobs::submit(std::move_only_function<void()> job) {
   role_->check_thread("run_blocking()");
   if (role_->has_stopped())
     return failed_call(std::make_exception_ptr(stopped{"the role has stopped"}));
   if (unfinished_.size() >= basic_role::max_blocking_jobs)
     return refuse();
-  unfinished_.emplace_back().job = std::make_shared<absl::AnyInvocable<void()>>(std::move(job));
+  unfinished_.emplace_back().job = std::make_shared<std::move_only_function<void()>>(std::move(job));
   if (unfinished_.size() == 1)
     role_->when_started([this] { start_first(); });
   return unfinished_.back().call.state;

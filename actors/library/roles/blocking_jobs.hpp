@@ -30,13 +30,13 @@ public:
   blocking_jobs(role_lifecycle_ptr role, const role_context& context);
 
   /// Returns a call that ends after the job, in a handler of the role.
-  std::shared_ptr<call_state> submit(absl::AnyInvocable<void()> job);
+  std::shared_ptr<call_state> submit(std::move_only_function<void()> job);
   /// Drops the waiting jobs. The running one finishes, without its callback.
   void stop(const std::string& role_name);
 
 private:
   struct entry {
-    std::shared_ptr<absl::AnyInvocable<void()>> job; // The thread shares it only while it runs.
+    std::shared_ptr<std::move_only_function<void()>> job; // The thread shares it only while it runs.
     open_call call;
   };
 

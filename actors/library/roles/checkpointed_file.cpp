@@ -62,7 +62,7 @@ caf::expected<bool> checkpointed_file::exists(const std::filesystem::path& path)
   auto names = files_.list(path.parent_path());
   if (!names)
     return names.error();
-  return std::ranges::count(*names, path.filename().string()) > 0;
+  return std::ranges::contains(*names, path.filename().string());
 }
 
 caf::expected<std::unique_ptr<disk::file>> checkpointed_file::open_or_create() {

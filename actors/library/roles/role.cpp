@@ -147,7 +147,7 @@ void basic_role::watch_peers_with(std::vector<std::type_index> signatures, std::
   runtime_->watch_peers(std::move(signatures), std::move(callback));
 }
 
-std::shared_ptr<call_state> basic_role::submit_blocking(absl::AnyInvocable<void()> job) {
+std::shared_ptr<call_state> basic_role::submit_blocking(std::move_only_function<void()> job) {
   return runtime_->submit_blocking(std::move(job));
 }
 

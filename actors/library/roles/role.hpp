@@ -163,7 +163,7 @@ private:
   std::shared_ptr<call_backend> client_backend() const;
   std::vector<peer> peers_with(const std::vector<std::type_index>& signatures) const;
   void watch_peers_with(std::vector<std::type_index> signatures, std::function<void(const peer&)> callback);
-  std::shared_ptr<call_state> submit_blocking(absl::AnyInvocable<void()> job);
+  std::shared_ptr<call_state> submit_blocking(std::move_only_function<void()> job);
   void start_runtime();
   std::optional<caf::invoke_message_result> offer_to_runtime(caf::mailbox_element& element, bool awaits_response);
   caf::error stop_runtime(caf::error reason);

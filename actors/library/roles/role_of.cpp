@@ -52,7 +52,7 @@ role_spec role_spec::port(std::string key) const {
     {role_port::idle_timeout_option, option_spec::kind::duration, "0s",
      "a connection without input or output for this time is closed; 0 means never"}};
   for (auto& added : usual)
-    if (std::ranges::count(definition_.options, added.name, &option_spec::name) == 0)
+    if (!std::ranges::contains(definition_.options, added.name, &option_spec::name))
       extended = extended.option(added);
   return extended;
 }

@@ -11,7 +11,7 @@ constexpr auto role_timeout_type = caf::atom("timer");
 constexpr int max_timers_per_step = 64;
 
 bool has_signatures(const role_definition& defined, const role_runtime::signature_ids& wanted) {
-  return std::ranges::all_of(wanted, [&](auto& signature) { return std::ranges::count(defined.signatures, signature) > 0; });
+  return std::ranges::all_of(wanted, [&](auto& signature) { return std::ranges::contains(defined.signatures, signature); });
 }
 
 } // namespace

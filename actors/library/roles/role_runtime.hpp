@@ -52,7 +52,7 @@ public:
   void observe(std::vector<paxos_event::kind> kinds, event_feed::callback callback);
   void watch_leader(leader_callback callback);
   void set_unready_reason(const std::string& unready_reason);
-  std::shared_ptr<call_state> submit_blocking(absl::AnyInvocable<void()> job) { return jobs_.submit(std::move(job)); }
+  std::shared_ptr<call_state> submit_blocking(std::move_only_function<void()> job) { return jobs_.submit(std::move(job)); }
   void listen(const std::string& key, std::function<void(client_connection)> on_connect);
   void learn(decision_feed::callbacks learner);
   interception& intercept(std::function<void(paxos_message&)> callback);

@@ -35,7 +35,7 @@ caf::error read_stored(disk& files, const std::filesystem::path& path, described
   if (auto failure = files.make_directory(path.parent_path()))
     return failure;
   auto names = files.list(path.parent_path());
-  if (!names || std::ranges::count(*names, path.filename().string()) == 0)
+  if (!names || !std::ranges::contains(*names, path.filename().string()))
     return names ? caf::error{} : names.error();
   auto content = read_message<schema::StoredValue>(files, path);
   if (!content)

@@ -195,7 +195,7 @@ void node_manager::on_durable(const message<schema::Durable>& reported) {
 /// Logs the first request of each backup, because a backup that is never completed has read the data too.
 void node_manager::on_backup_request(const message<schema::AskSnapshot>& request) {
   constexpr size_t max_remembered = 16;
-  if (auto sender = caf::actor_cast<caf::actor_addr>(current_sender()); std::ranges::count(backup_clients_, sender) == 0) {
+  if (auto sender = caf::actor_cast<caf::actor_addr>(current_sender()); !std::ranges::contains(backup_clients_, sender)) {
     options_.log->info("a backup has started to copy all data from this node: slot_out={}", request->getAbove() + 1);
     backup_clients_.push_front(sender);
     backup_clients_.resize(max_remembered);

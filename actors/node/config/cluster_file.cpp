@@ -116,7 +116,7 @@ private:
     ports_.emplace_back(role, port);
   }
 
-  bool is_node_key(const std::string& key) const { return std::ranges::count(node_keys_, key) > 0; }
+  bool is_node_key(const std::string& key) const { return std::ranges::contains(node_keys_, key); }
 
   void read_document(const toml::table& document) {
     std::vector<std::string> tables{"cluster",          "allow-plain-traffic", "secret-file",    "users-file", "[resp-tls]",

@@ -90,7 +90,7 @@ caf::expected<std::vector<std::string>> read_secrets(const std::filesystem::path
 caf::error check_secrets(const std::vector<std::string>& secrets, const std::string& name) {
   if (secrets.size() > max_secrets)
     return bad_config_file(name, fmt::format("expected at most {} secrets, found {}", max_secrets, secrets.size()));
-  auto is_space = [](char letter) { return std::string_view{" \t\r\v\f"}.find(letter) != std::string_view::npos; };
+  auto is_space = [](char letter) { return std::string_view{" \t\r\v\f"}.contains(letter); };
   for (size_t i = 0; auto& secret : secrets) {
     auto field = fmt::format("{}[{}]", name, i++);
     if (secret.size() < min_secret_bytes || secret.size() > max_secret_bytes)

@@ -29,7 +29,7 @@ void for_each_address(Node& node, auto use) {
 }
 
 bool lists(const std::optional<std::vector<unsigned>>& groups, unsigned group) {
-  return groups && std::ranges::count(*groups, group) > 0;
+  return groups && std::ranges::contains(*groups, group);
 }
 
 /// Returns the nodes that the group may prefer, in the order of the file.
@@ -41,7 +41,7 @@ std::vector<std::string> leader_candidates(const cluster& file, unsigned group) 
     if (!node.leads && node.has("leader") && runs_group(node, group))
       names.push_back(node.name);
   }
-  return std::ranges::count(names, file.preferred_leader()) > 0 ? std::vector{file.preferred_leader()} : names;
+  return std::ranges::contains(names, file.preferred_leader()) ? std::vector{file.preferred_leader()} : names;
 }
 
 /// Returns the preferred node of each group, or an empty name for a group without candidates.
@@ -87,7 +87,7 @@ bool share_host(const port_use& a, const port_use& b) {
 } // namespace
 
 bool runs_group(const node_description& node, unsigned group) {
-  return node.groups.empty() || std::ranges::count(node.groups, group) > 0;
+  return node.groups.empty() || std::ranges::contains(node.groups, group);
 }
 
 std::string group_name(const std::string& cluster_name, unsigned group, unsigned count) {

@@ -7,7 +7,7 @@ namespace synod {
 namespace {
 
 bool has_code(const cluster_problem& problem, std::initializer_list<std::string_view> codes) {
-  return std::ranges::find(codes, problem.code) != codes.end();
+  return std::ranges::contains(codes, problem.code);
 }
 
 bool concerns(const cluster_problem& problem, const std::string& node) {

@@ -241,7 +241,7 @@ void link_table::describe(schema::NodeStatus::Builder status, status_entries& en
     auto& link = links_.at(shown[i]);
     if (auto* up = link.connection(); up && up->is_joiner && !members_.is_member(shown[i]) && !members_.was_removed(shown[i])) {
       connections[i].setJoiner(link.name);
-      connections[i].setHasCaughtUp(link.has_caught_up || std::ranges::count(up->roles, "replica") == 0);
+      connections[i].setHasCaughtUp(link.has_caught_up || !std::ranges::contains(up->roles, "replica"));
     }
     auto is_namesake = link.connection() && link.connection()->is_joiner && members_.all().latest().find(link.name);
     connections[i].setNode(link.name + (is_namesake ? "(not-a-member)" : ""));

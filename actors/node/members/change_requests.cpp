@@ -160,7 +160,7 @@ void change_answer::apply(const configuration& file) {
   if (auto unlisted = member_names(node_.latest(), [&](auto& entry) { return !file.find(entry.name); }); !unlisted.empty())
     text += "\nmembers that the cluster file lacks stay until synod-ctl remove-node: " + unlisted;
   if (request_.getIsDryRun())
-    return finish(std::ranges::count(plan, kind::refusal, &planned_change::what) > 0 ? outcome::REFUSED : outcome::DONE, text);
+    return finish(std::ranges::contains(plan, kind::refusal, &planned_change::what) ? outcome::REFUSED : outcome::DONE, text);
   node_set lost; // The operator removes these members next, and that command waits for enough snapshots.
   for (auto& entry : node_.latest().nodes())
     if (!file.find(entry.name) && !node_.connected().contains(entry.id))

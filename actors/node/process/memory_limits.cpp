@@ -10,7 +10,7 @@ namespace synod {
 namespace {
 
 bool has_memory_controller(const std::string& names) {
-  return (',' + names + ',').find(",memory,") != std::string::npos;
+  return (',' + names + ',').contains(",memory,");
 }
 
 /// Returns the number after `key` at the start of a line, or 0 if there is none.

@@ -21,9 +21,8 @@ uint64_t max_open_files() {
   return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
 }
 
-/// Uses the system's clock, because the thread sanitizer of GCC 12 does not see a lock with a deadline of the steady one.
 std::unique_lock<std::timed_mutex> lock_within_a_second(std::timed_mutex& mutex) {
-  return {mutex, std::chrono::system_clock::now() + std::chrono::seconds{1}};
+  return {mutex, std::chrono::seconds{1}};
 }
 
 } // namespace

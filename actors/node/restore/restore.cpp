@@ -62,7 +62,7 @@ constexpr const char* marker_file = "restoring.new";
 std::vector<std::string> leftovers(disk& files, const fs::path& directory) {
   auto names = files.list(directory);
   auto starts = read_message<schema::Incarnation>(files, directory / data_directory::incarnation_file);
-  if (!names || std::ranges::count(*names, marker_file) == 0 || std::ranges::count(*names, data_directory::identity_file) > 0
+  if (!names || !std::ranges::contains(*names, marker_file) || std::ranges::contains(*names, data_directory::identity_file)
       || (starts && (*starts)->getNumber() > 0))
     return {};
   std::erase_if(*names, [](auto& name) {

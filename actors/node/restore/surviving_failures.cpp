@@ -59,7 +59,7 @@ bool surviving_failures::is_unfinished_everywhere(const operation_id& id, uint64
     return note.content.frontier == id && note.content.interrupted && note.content.interrupted->operation == id;
   };
   auto has_proof = [&](node_id replica) { // Several directories may be copies of one.
-    return std::ranges::count(notes_, replica, &replica_note::node) > 0
+    return std::ranges::contains(notes_, replica, &replica_note::node)
            && std::ranges::all_of(notes_, [&](auto& note) { return note.node != replica || is_proof(note); });
   };
   return known != members_.end() && std::ranges::all_of(known->find(configuration_number)->replicas(), has_proof);

@@ -50,7 +50,7 @@ caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesy
   for (auto entry : identity->getRequiredEntries())
     if (std::find(names->begin(), names->end(), entry.cStr()) == names->end())
       node.missing.emplace_back(entry.cStr());
-  if (std::ranges::count(*names, "acceptor") > 0) {
+  if (std::ranges::contains(*names, "acceptor")) {
     auto log = files.list(directory / "acceptor");
     node.has_log = !log || !std::ranges::all_of(*log, [](auto& name) { return name.ends_with(unfinished_suffix); });
     for (auto entry : identity->getRequiredEntries())

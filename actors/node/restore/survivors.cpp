@@ -131,7 +131,7 @@ private:
       nodes_.push_back(std::move(*node));
       auto set_aside = directory / data_directory::previous_directory; // The last copy, if the healing was interrupted.
       if (auto old = read_surviving_node(tools_.files, set_aside, file_);
-          old && std::ranges::count(options_.directories, set_aside) == 0)
+          old && !std::ranges::contains(options_.directories, set_aside))
         nodes_.push_back(std::move(*old));
     }
     auto warnings = check_one_cluster(nodes_);
@@ -188,7 +188,7 @@ private:
         else
           all.push_back({is_trusted, *slot, directory / name, &node});
       }
-    if (std::ranges::count(*names, state_directory::name) == 0)
+    if (!std::ranges::contains(*names, state_directory::name))
       return;
     auto can_open = databases_.can_open(node);
     if (!can_open && !all.empty() && all.back().node == &node) // The operator has exported it.

@@ -38,7 +38,7 @@ bool has_trusted_owner(const fs::path& entry) {
 /// Returns the number of changed directories. Follows only the links that have the name of one of `roles`.
 size_t restrict_tree(const fs::path& directory, spdlog::logger& log, const std::vector<std::string>& roles) {
   auto is_linked_role = [&](const fs::path& link) {
-    return std::ranges::count(roles, link.filename().string()) > 0 && has_trusted_owner(link);
+    return std::ranges::contains(roles, link.filename().string()) && has_trusted_owner(link);
   };
   size_t changed = restrict_to_owner(directory, log);
   std::error_code failure, unknown;

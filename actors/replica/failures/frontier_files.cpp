@@ -29,13 +29,13 @@ caf::expected<abstentions> frontier_files::read_abstentions(disk& files, const s
                                                             node_id owner) {
   auto directory = data_directory / directory_name;
   auto entries = files.list(data_directory);
-  if (entries && std::ranges::count(*entries, directory_name) == 0)
+  if (entries && !std::ranges::contains(*entries, directory_name))
     return abstentions{};
   auto names = entries ? files.list(directory) : entries;
   if (!names)
     return names.error();
-  if (std::ranges::count(*names, abstentions_file) == 0) { // The note is created second.
-    if (std::ranges::count(*names, note_file) > 0)
+  if (!std::ranges::contains(*names, abstentions_file)) { // The note is created second.
+    if (std::ranges::contains(*names, note_file))
       return invalid_input((directory / abstentions_file).string() + ": is missing");
     return abstentions{};
   }
@@ -57,7 +57,7 @@ caf::expected<frontier_files::contents> frontier_files::open(disk& files, shared
   auto abstained = names ? read_abstentions(files, data_directory, owner) : names.error();
   if (!abstained)
     return abstained.error();
-  auto is_new = std::ranges::count(*names, abstentions_file) == 0;
+  auto is_new = !std::ranges::contains(*names, abstentions_file);
   auto failure = is_new || abstained->reaches(1) ? own.store(*abstained) : caf::error{};
   if (!failure)
     failure = own.open_note();

@@ -109,7 +109,7 @@ void held_reads::unpark(uint32_t stream) {
 }
 
 pending_read* held_reads::parked(uint32_t stream) {
-  return std::ranges::count(parked_streams_, stream) > 0 ? &streams_.at(stream).front() : nullptr;
+  return std::ranges::contains(parked_streams_, stream) ? &streams_.at(stream).front() : nullptr;
 }
 
 void held_reads::remove_if(const std::function<bool(pending_read&)>& drops) {

@@ -75,7 +75,7 @@ void parallel_queries::add(pending_read read, time_point now) {
 }
 
 bool parallel_queries::has(const client& from) const {
-  return std::ranges::find(jobs_, from, &job::from) != jobs_.end();
+  return std::ranges::contains(jobs_, from, &job::from);
 }
 
 parallel_queries::job_list::iterator parallel_queries::find(const client& from, uint32_t stream) {

@@ -12,7 +12,7 @@ namespace {
 
 bool is_missing(disk& files, const std::filesystem::path& path) {
   auto names = files.list(path.parent_path());
-  return names && std::ranges::count(*names, path.filename().string()) == 0;
+  return names && !std::ranges::contains(*names, path.filename().string());
 }
 
 } // namespace

@@ -65,7 +65,7 @@ void snapshot_store::give_up_for_memory(time_point now) {
 
 disk_work snapshot_store::remove_obsolete() {
   for (auto& snapshot : kept_)
-    check_invariant(std::ranges::count(obsolete_.files, path_of(snapshot)) == 0, "truncated",
+    check_invariant(!std::ranges::contains(obsolete_.files, path_of(snapshot)), "truncated",
                     "the snapshot with slot_out {} would be removed, although it is kept", snapshot.slot_out);
   in_flight_ = work::remove;
   return {disk::lane::bulk,

@@ -45,10 +45,10 @@ caf::expected<state_directory::outcome> state_directory::load(replicated_state& 
   auto names = files_->list(directory_);
   if (!names)
     return names.error();
-  auto has_directory = std::ranges::count(*names, name) > 0;
+  auto has_directory = std::ranges::contains(*names, name);
   auto is_file_verified = file.is_verified;
   if (has_directory && !is_file_verified) {
-    auto found = std::ranges::count(*names, damage_file) > 0
+    auto found = std::ranges::contains(*names, damage_file)
                    ? contents{.damage = path().string() + ": " + recorded_damage(*files_, directory_ / damage_file)}
                    : inspect(into);
     if (!found)
@@ -147,14 +147,14 @@ void state_directory::record_damage(const std::string& text) const {
 caf::error state_directory::remove_directory(const std::vector<std::string>& names) const {
   auto removed = directory_ / fmt::format("removed-{}{}", name, unfinished_suffix);
   caf::error failure;
-  if (std::ranges::count(names, name) > 0) {
+  if (std::ranges::contains(names, name)) {
     failure = files_->rename(path(), removed);
     if (!failure)
       failure = files_->sync_directory(directory_);
     if (!failure)
       failure = files_->remove(removed);
   }
-  return !failure && std::ranges::count(names, damage_file) > 0 ? files_->remove(directory_ / damage_file) : failure;
+  return !failure && std::ranges::contains(names, damage_file) ? files_->remove(directory_ / damage_file) : failure;
 }
 
 /// Creates the directory, with the state of the snapshot unless that is 0. Leaves the state machine closed.

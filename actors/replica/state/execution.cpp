@@ -473,7 +473,7 @@ std::string execution::name_of(const operation& requested) const {
     return known_name(requested.what() == operation::kind::command ? requested.texts() : arguments{});
   std::vector<std::string> names;
   for (size_t i = 0; i < requested.commands() && names.size() < max_names; ++i)
-    if (auto name = known_name(requested.command(i)); std::ranges::count(names, name) == 0)
+    if (auto name = known_name(requested.command(i)); !std::ranges::contains(names, name))
       names.push_back(std::move(name));
   return fmt::format("exec ({})", fmt::join(names, ", "));
 }

@@ -59,7 +59,7 @@ std::string command_text(const operation& performed) {
       return "a keep-alive";
   }
   // A name with "|" is internal. It may be a prefix, which would leave no room for the client's command.
-  auto is_internal = !performed.texts().empty() && performed.texts()[0].find('|') != std::string_view::npos;
+  auto is_internal = !performed.texts().empty() && performed.texts()[0].contains('|');
   auto limit = max_command_characters + (is_internal ? max_prefix_characters : 0);
   std::string words;
   for (auto word : performed.texts())

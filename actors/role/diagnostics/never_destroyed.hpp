@@ -9,7 +9,7 @@ namespace synod {
 /// can be a global variable, or still run during `exit`.
 template <class T>
 #if __has_cpp_attribute(gnu::no_dangling)
-[[gnu::no_dangling]] // GCC 14 would assume that the result refers to the argument.
+[[gnu::no_dangling]] // GCC would assume that the result refers to the argument.
 #endif
 T& never_destroyed(T value) {
   return *new T(std::move(value));

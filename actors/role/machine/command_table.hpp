@@ -46,8 +46,7 @@ public:
   /// If several rows have the same name, the table keeps the first one.
   explicit command_table(std::span<const Row> rows) : rows_{rows.begin(), rows.end()} {
     std::ranges::stable_sort(rows_, {}, name_of);
-    auto same_name = [](const Row& first, const Row& second) { return name_of(first) == name_of(second); };
-    rows_.erase(std::unique(rows_.begin(), rows_.end(), same_name), rows_.end()); // Clang 14 cannot compile `ranges::unique`.
+    rows_.erase(std::ranges::unique(rows_, {}, name_of).begin(), rows_.end());
     buckets_.resize(std::bit_ceil(4 * rows_.size() + 1));
     for (size_t i = 0; i < rows_.size(); ++i)
       buckets_[bucket_of(name_of(rows_[i]))] = {name_of(rows_[i]), i};

@@ -100,7 +100,7 @@ std::optional<std::string> layout_conflict(std::string_view own, std::string_vie
   if (compared == layout::scope::calls && here->version <= there->version) // The node may emit the type without declaring it.
     for (auto& entry : here->entries)
       if (entry.path.starts_with("notification ") && entry.path.find('/') == entry.path.npos
-          && std::ranges::count(there->entries, entry.path, &layout::entry::path) == 0)
+          && !std::ranges::contains(there->entries, entry.path, &layout::entry::path))
         return fmt::format("the machine of {} lacks .notification<{}>()", other_name, entry.owner);
   auto problem = first_unmatched_entry(*here, "this program", *there, other_name, compared);
   return problem ? problem : first_unmatched_entry(*there, other_name, *here, "this program", compared);

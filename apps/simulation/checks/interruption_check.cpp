@@ -15,7 +15,7 @@ std::optional<std::string> interruption_check::on_attempt(const std::string& rep
 std::optional<std::string> interruption_check::on_slot(const std::string& replica, const std::vector<std::string>& all,
                                                        const std::vector<std::string>& performed) {
   for (auto& key : all)
-    if (auto problem = record(key, {std::ranges::count(performed, key) == 0, "replica " + replica}))
+    if (auto problem = record(key, {!std::ranges::contains(performed, key), "replica " + replica}))
       return problem;
   return std::nullopt;
 }

@@ -69,7 +69,7 @@ bool restore_checks::check_report(const simulated_restore& restored) {
         add_operations(pvalue, request.getCommands());
   for (auto& gap : report.gaps)
     check(exists(gap), "this gap does not exist: " + gap.text);
-  auto warns = std::ranges::any_of(report.warnings, [](auto& text) { return text.find(".log: offset") != std::string::npos; });
+  auto warns = std::ranges::any_of(report.warnings, [](auto& text) { return text.contains(".log: offset"); });
   for (auto& lost : flipped_) {
     auto matters = lost->getSlot() >= snapshot_slot_ && context_.checks->is_chosen(*lost) && !is_chosen(lost->getSlot())
                    && (!values_.contains(lost->getSlot())

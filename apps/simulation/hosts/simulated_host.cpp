@@ -373,7 +373,7 @@ caf::error simulated_host::start_role(const std::string& role_name, const spawn_
       context_.time.pin(*spawned, main_);
       roles_.push_back({role_name, *spawned, &main_});
     } else if (disk_.plugged()) {
-      auto is_of_user = std::ranges::count(users_roles(context_.known), role_name) > 0;
+      auto is_of_user = std::ranges::contains(users_roles(context_.known), role_name);
       die((is_of_user ? "role " + role_name + " failed to start: " : "") + text_of(spawned.error()));
     }
   });
@@ -481,11 +481,11 @@ void simulated_host::die(const std::string& why) {
     return;
   auto has_read_damage = disk_.was_damaged() && why.ends_with("the record is damaged");
   auto has_other_engine = engine != 0 && why.find("needs the engine") != why.npos;
-  if (why.find("(simulated)") == std::string::npos && !has_read_damage && !has_other_engine)
+  if (!why.contains("(simulated)") && !has_read_damage && !has_other_engine)
     context_.checks->fail(why.starts_with("role ") ? "roles" : "storage",
                           fmt::format("node {} exited with an unexpected error: {}", name(), why));
   auto is_of_database = why.find("the database has failed") != why.npos || why.find("/replica/state") != why.npos;
-  if (has_started_ && why.find("No space left") != std::string::npos && !is_of_database)
+  if (has_started_ && why.contains("No space left") && !is_of_database)
     context_.checks->fail("storage", fmt::format("node {} exited because its disk is full: {}", name(), why));
   exit(why);
 }

@@ -182,7 +182,7 @@ std::string write_ports(const registry& known, const std::vector<std::string>& r
   std::string text;
   for (auto& [name, role] : known.roles())
     for (auto& port : role.ports)
-      if (!port.is_optional && std::ranges::count(roles, name) > 0)
+      if (!port.is_optional && std::ranges::contains(roles, name))
         text += fmt::format("{} = \"127.0.0.1:{}\"\n", port.key, port.key == "resp" ? 6001 + index : 0);
   return text;
 }
@@ -215,7 +215,7 @@ std::string write_cluster(random_stream& random, const plan& plan, const registr
              duel ? random.between(40, 100) : random_stream{plan.options.seed, "timeouts"}.of<int>({500, 500, 500, 2000}), "ms");
   add_option("max-timeout", duel ? 1000 : 5000, "ms");
   if (random_stream preference{plan.options.seed, "preferred leader"}; preference.below(4) == 0)
-    if (auto index = preference.below(nodes.size()); std::ranges::count(nodes[index], "leader") > 0)
+    if (auto index = preference.below(nodes.size()); std::ranges::contains(nodes[index], "leader"))
       text += fmt::format("preferred = \"{}\"\n", static_cast<char>('a' + index));
   random_stream leases{plan.options.seed, "leases"};
   if (auto lease = leases.of<int>({0, 0, 0, 200, 1000, 5000}); lease > 0) {

@@ -40,7 +40,7 @@ void scripted_cluster::ctl(const std::string& words, duration limit) {
 void scripted_cluster::ctl_fails(const std::string& words, const std::string& reason) {
   auto command = start_ctl(words);
   run_until(now() + patience, [&] { return !command->is_waiting(); });
-  check(!command->is_waiting() && !command->is_done() && command->text().find(reason) != std::string::npos,
+  check(!command->is_waiting() && !command->is_done() && command->text().contains(reason),
         fmt::format("'{}' fails with '{}' (it has printed '{}')", words, reason, command->text()));
 }
 

@@ -507,7 +507,7 @@ std::vector<uint32_t> gateway::closed_streams() const {
   auto previous = own_connection; // A pipeline needs only one system call.
   for (auto id : session_.readers())
     if (std::exchange(previous, id) != id && streams.size() < max_closed_streams && id != own_connection
-        && clients_.has_closed(id) && std::ranges::count(streams, static_cast<uint32_t>(id)) == 0)
+        && clients_.has_closed(id) && !std::ranges::contains(streams, static_cast<uint32_t>(id)))
       streams.push_back(static_cast<uint32_t>(id));
   return streams;
 }

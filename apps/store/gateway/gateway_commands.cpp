@@ -46,7 +46,7 @@ std::vector<gateway_command> combined(std::span<const gateway_command> own, std:
     if (row.how == gateway_command::kind::info && !of_machine.find(row.spec.name))
       row.how = gateway_command::kind::local;
   for (auto& spec : machine_commands)
-    if (std::string_view{spec.name}.find('|') == std::string_view::npos)
+    if (!std::string_view{spec.name}.contains('|'))
       rows.push_back(row_of(spec));
   if (is_key_value(of_machine))
     for (auto* name : {"subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe"}) {

@@ -25,7 +25,7 @@ public:
     if (type.what == kind::optional)
       return is_json(type.parts[0](), text);
     constexpr kind compound[] = {kind::variant, kind::array, kind::tuple, kind::structure, kind::list, kind::set, kind::multiset};
-    if (std::ranges::count(compound, type.what) == 0)
+    if (!std::ranges::contains(compound, type.what))
       return false;
     constexpr std::string_view spaces = " \t\r\n";
     auto is_control = [&](char byte) { return static_cast<uint8_t>(byte) < ' ' && spaces.find(byte) == spaces.npos; };

@@ -175,7 +175,7 @@ void sentinel_port::publish(std::string_view channel, std::string_view text) {
       for (auto word : words)
         out.bulk(word);
     };
-    if (std::ranges::count(to.channels, channel) > 0)
+    if (std::ranges::contains(to.channels, channel))
       push({"message", channel, text});
     auto bytes_left = max_matched_bytes;
     for (auto& pattern : to.patterns)

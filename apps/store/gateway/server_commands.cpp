@@ -136,7 +136,7 @@ void write_settings(const shared_parts& shared, arguments patterns, schema::Repl
       decided.push_back(element.isBulk() ? view(element.getBulk()) : "");
   // The gateway reports its own proto-max-bulk-len only for a state machine without that setting.
   auto is_replaced = [&](auto name) {
-    return is_decided_setting(name) && (of_machine.isError() || std::ranges::count(decided, name) > 0);
+    return is_decided_setting(name) && (of_machine.isError() || std::ranges::contains(decided, name));
   };
   for (auto& entry : all)
     if (auto name = redis::matching_setting(patterns, entry.name, bytes_left); name && !is_replaced(*name))

@@ -13,7 +13,7 @@ namespace {
 
 bool is_report(const gateway_command& command) {
   static constexpr std::string_view reports[] = {"info", "command", "command|info", "client|list", "slowlog|get"};
-  return command.how != gateway_command::kind::machine && std::ranges::count(reports, command.spec.name) > 0;
+  return command.how != gateway_command::kind::machine && std::ranges::contains(reports, command.spec.name);
 }
 
 } // namespace

@@ -51,7 +51,7 @@ caf::expected<std::vector<server_access>> gateways_for(const import_options& opt
     if (urls.empty())
       return invalid_input("the cluster file has no node " + (node.empty() ? "" : "'" + node + "' ") + "with a gateway");
   } else {
-    auto url = parse_redis_url((options.target_url.find("://") == std::string::npos ? "redis://" : "") + options.target_url);
+    auto url = parse_redis_url((options.target_url.contains("://") ? "" : "redis://") + options.target_url);
     if (!url || url->database || !node.empty())
       return invalid_input("--target: expected HOST:PORT or a URL without a database, and no --node");
     urls.push_back(*url);
@@ -81,7 +81,7 @@ std::unique_ptr<redis_client> first_serving(const std::vector<server_access>& ga
 }
 
 void require_current_data(redis_client& source) {
-  if (source.require({"INFO", "replication"}).text.find("master_link_status:down") != std::string::npos)
+  if (source.require({"INFO", "replication"}).text.contains("master_link_status:down"))
     throw import_failure{"the source is a replica that has lost its master, so its data may be old; import from the master"};
 }
 

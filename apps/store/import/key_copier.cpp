@@ -52,7 +52,7 @@ key_copier::key_copier(redis_client& source, redis_client& target, import_report
     target_{target},
     report_{report},
     mode_{how},
-    is_source_synod_{source.require({"INFO", "replication"}).text.find("synod_ready:") != std::string::npos},
+    is_source_synod_{source.require({"INFO", "replication"}).text.contains("synod_ready:")},
     marker_{unique_marker()},
     copying_reader_{source, [this](auto& key, auto& command) { write(key, command); }},
     source_reader_{source, [this](auto&, auto&) { report_.show_progress(); }},

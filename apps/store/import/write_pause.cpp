@@ -46,7 +46,7 @@ void write_pause::extend(std::chrono::seconds length) {
 
 /// Asks Redis, because the reply on the other connection may be delayed for any time.
 bool write_pause::is_blocked() {
-  return source_.require({"CLIENT", "LIST", "ID", blocked_id_}).text.find(" flags=b") != std::string::npos;
+  return source_.require({"CLIENT", "LIST", "ID", blocked_id_}).text.contains(" flags=b");
 }
 
 void write_pause::require_unexpired() const {

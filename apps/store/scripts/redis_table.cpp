@@ -44,7 +44,7 @@ bool answer_gateway_command(machine& m, arguments args, reply result) {
 /// Returns the command or subcommand, or null if the version in use has none with this name for clients.
 const command* find_command(const machine& m, arguments args) {
   auto* found = all_commands().find(args[0]);
-  if (!found || std::string_view{found->spec.name}.find('|') != std::string_view::npos)
+  if (!found || std::string_view{found->spec.name}.contains('|'))
     return nullptr;
   if (!found->apply && !found->query && args.size() > 1)
     found = all_commands().find(std::string{found->spec.name} + '|' + excerpt(args[1]));

@@ -47,7 +47,7 @@ std::vector<state_preview::named_value> previewed_machine::preview(arguments arg
   }
   if (has_prefix(for_gateways::pop, for_gateways::recover))
     args = args.subspan(2);
-  auto is_used = std::ranges::count(used_databases(), index) > 0; // `database` would create an unused one.
+  auto is_used = std::ranges::contains(used_databases(), index); // `database` would create an unused one.
   std::vector<named_value> values;
   for (auto key : previewed_keys(args))
     values.push_back({std::string{key} + (index == 0 ? "" : " in database " + std::to_string(index)),

@@ -15,7 +15,7 @@ struct options {
   struct endpoint {
     std::string host;
     std::string port;
-    std::string name() const { return (host.find(':') == std::string::npos ? host : '[' + host + ']') + ':' + port; }
+    std::string name() const { return (host.contains(':') ? '[' + host + ']' : host) + ':' + port; }
   };
 
   std::vector<endpoint> targets; ///< connections are spread evenly over them

@@ -29,7 +29,7 @@ void expect_tolerated(scripted_cluster& cluster, node at, uint32_t count) {
 }
 
 bool info_has(scripted_cluster& cluster, node at, const std::string& line) {
-  return cluster.reply_to(cluster.send(at, "INFO"), 10ms).find(line + "\r\n") != std::string::npos;
+  return cluster.reply_to(cluster.send(at, "INFO"), 10ms).contains(line + "\r\n");
 }
 
 // -- readiness --------------------------------------------------------------------
@@ -49,7 +49,7 @@ void expect_unready_when_alone(scripted_cluster& cluster, const std::function<vo
   expect_readiness(cluster, leader, "no majority: 1 of 3");
   cluster.check(info_has(cluster, leader, "synod_majority:no"), "INFO shows the lost majority");
   cluster.wait(6s);
-  cluster.check(cluster.problems(leader).find("no-majority: no majority of acceptors answers node") != std::string::npos,
+  cluster.check(cluster.problems(leader).contains("no-majority: no majority of acceptors answers node"),
                 "the node reports no-majority");
   regain(other);
   cluster.wait(1710ms); // The longest pause between two connection attempts, and one round of probes.
@@ -117,8 +117,7 @@ void disk_stalls(scripted_cluster& cluster) {
     cluster.wait(20ms);
   }
   cluster.wait(2s);
-  cluster.check(cluster.problems(c).find("disk-silent: the acceptor of node c has waited") != std::string::npos,
-                "node c reports its disk");
+  cluster.check(cluster.problems(c).contains("disk-silent: the acceptor of node c has waited"), "node c reports its disk");
   expect_tolerated(cluster, a, 0);
   expect_ok_to_stop(cluster, b, "1 of 3 acceptors would be left");
 }

@@ -41,7 +41,7 @@ void await_stuck(scripted_cluster& cluster, node at, const std::string& words) {
     auto* role = replica_of(cluster, at);
     auto status = role ? role->status() : message<schema::RoleStatus>{};
     for (auto problem : status ? status->getProblems() : capnp::List<schema::Problem>::Reader{})
-      if (problem.getCode() == "replica-stuck" && std::string_view{problem.getText().cStr()}.find(words) != std::string::npos)
+      if (problem.getCode() == "replica-stuck" && std::string_view{problem.getText().cStr()}.contains(words))
         return true;
     return false;
   });

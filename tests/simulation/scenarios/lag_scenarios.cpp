@@ -38,7 +38,7 @@ void outpace(scripted_cluster& cluster, node writer, node reader, duration lengt
 void expect_behind(scripted_cluster& cluster, node slow) {
   auto readiness = cluster.readiness(slow);
   cluster.check(readiness.starts_with("lagging"), "the node is unready, and reports: " + readiness);
-  cluster.check(cluster.problems(slow).find("replica-behind: ") != std::string::npos, "the status names the lag");
+  cluster.check(cluster.problems(slow).contains("replica-behind: "), "the status names the lag");
 }
 
 void expect_recovery(scripted_cluster& cluster, node slow) {
@@ -53,7 +53,7 @@ void replica_falls_behind(scripted_cluster& cluster) {
   auto [leader, slow, other] = cluster.nodes();
   limit_links_to(cluster, slow);
   outpace(cluster, leader, slow, 4s);
-  cluster.check(cluster.ok_to_stop(other).find("lags by") != std::string::npos, "ok-to-stop refuses before the node is unready");
+  cluster.check(cluster.ok_to_stop(other).contains("lags by"), "ok-to-stop refuses before the node is unready");
   outpace(cluster, leader, slow, 4s);
   expect_behind(cluster, slow);
   outpace(cluster, leader, slow, 16s);
@@ -61,7 +61,7 @@ void replica_falls_behind(scripted_cluster& cluster) {
   cluster.check(cluster.ok_to_stop(leader) != "yes" && cluster.ok_to_stop(slow) == "yes", "only the slow node may stop");
   auto move = cluster.start_ctl("move-leader", slow);
   cluster.wait_until("move-leader ends", 1s, [&] { return !move->is_waiting(); });
-  cluster.check(!move->is_done() && move->text().find("lags by") != std::string::npos, "move-leader refuses the node");
+  cluster.check(!move->is_done() && move->text().contains("lags by"), "move-leader refuses the node");
   cluster.expect(slow, "SET small value", "OK", 100ms); // Its gateway uses another replica.
   expect_recovery(cluster, slow);
 }
@@ -73,7 +73,7 @@ void leader_moves_to_restarted_node(scripted_cluster& cluster) {
   limit_links_to(cluster, slow, 100'000);
   cluster.start(slow);
   cluster.wait_until("the replica is behind", 9s,
-                     [&, slow = slow] { return cluster.problems(slow).find("replica-behind: ") != std::string::npos; });
+                     [&, slow = slow] { return cluster.problems(slow).contains("replica-behind: "); });
   cluster.wait(500ms);
   auto move = cluster.start_ctl("move-leader", slow);
   cluster.wait(500ms);
@@ -209,7 +209,7 @@ void returned_node_missed_election(scripted_cluster& cluster) {
 /// running and misses no other slot, because a replica that catches up would pass the value to its acceptor.
 void node_returns_before_decision(scripted_cluster& cluster) {
   auto [leader, absent, other] = cluster.nodes();
-  auto is_connected = [&, at = leader] { return cluster.problems(at).find("not connected") == std::string::npos; };
+  auto is_connected = [&, at = leader] { return !cluster.problems(at).contains("not connected"); };
   auto await_link = [&](bool is_up) { // `wait_until` cannot ask for a status, because the request itself waits.
     for (auto end = cluster.now() + 1s; is_connected() != is_up; cluster.wait(1ms))
       cluster.check(cluster.now() < end, is_up ? "the node returns" : "the leader loses the node");

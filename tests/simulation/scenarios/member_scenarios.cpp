@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 constexpr scripted_cluster::node a = 0, b = 1, c = 2;
 
 bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 // -- clones ---------------------------------------------------------------------

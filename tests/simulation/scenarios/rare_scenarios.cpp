@@ -54,7 +54,7 @@ void collections_change_during_snapshot(scripted_cluster& cluster) {
     cluster.wait(500ms);
     cluster.request_comparison(leader);
     cluster.wait(5ms);
-    cluster.check(pipeline(cluster, leader, changes).find("-ERR") == std::string::npos, "all changes succeed");
+    cluster.check(!pipeline(cluster, leader, changes).contains("-ERR"), "all changes succeed");
   }
   cluster.wait(500ms);
   restart(cluster, passive);
@@ -219,7 +219,7 @@ void unread_replies_exceed_limit(scripted_cluster& cluster) {
   cluster.send_without_reading(leader, numbered("GET large\n", 8));
   cluster.send_without_reading(leader, "GET large");
   cluster.wait(100ms);
-  cluster.check(pipeline(cluster, leader, "INFO clients").find("connected_clients:2\r") != std::string::npos,
+  cluster.check(pipeline(cluster, leader, "INFO clients").contains("connected_clients:2\r"),
                 "one of the two clients is disconnected");
 }
 
@@ -308,7 +308,7 @@ void unsubscribe_follows_messages(scripted_cluster& cluster) {
   cluster.expect(a, R"(EVAL "for i = 1, 12 do redis.call('publish', 'news', ('x'):rep(2e5) .. i) end" 0)", "(nil)");
   cluster.send_next(subscriber, "UNSUBSCRIBE\nQUIT");
   auto late = cluster.send(gateway, "SUBSCRIBE news");
-  cluster.check(cluster.all_replies_to(subscriber).find("x12\r\n*3\r\n$11\r\nunsubscribe") != std::string::npos,
+  cluster.check(cluster.all_replies_to(subscriber).contains("x12\r\n*3\r\n$11\r\nunsubscribe"),
                 "the last message precedes the confirmation");
   cluster.wait(100ms);
   cluster.check(cluster.received(late).ends_with("news\r\n:1\r\n"), "a later subscriber gets none of the messages");

@@ -91,8 +91,7 @@ void all_nodes_load(scripted_cluster& cluster) {
 }
 
 void frees_state_before_loading(scripted_cluster& cluster) {
-  auto [leader, passive, other] = cluster.nodes();
-  auto lagging = passive; // Clang 14 cannot capture a structured binding.
+  auto [leader, lagging, other] = cluster.nodes();
   cluster.cut(leader, lagging);
   cluster.cut(other, lagging);
   truncate_log(cluster, leader);

@@ -14,7 +14,7 @@ using kind = restore_gap::kind;
 constexpr scripted_cluster::node a = 0, b = 1, c = 2;
 
 bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 /// Increments the key `n` from `first` to `last`.

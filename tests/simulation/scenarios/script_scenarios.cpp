@@ -127,7 +127,7 @@ void retry_and_leave(scripted_cluster& cluster, const std::function<std::string(
       cluster.give_up(request);
   }
   cluster.expect(passive, "INCR n", "1", 500ms);
-  cluster.check(cluster.problems(leader).find("script-at-limit: " + name) != std::string::npos, "the status names the cause");
+  cluster.check(cluster.problems(leader).contains("script-at-limit: " + name), "the status names the cause");
   for (auto at : {leader, passive, other}) {
     cluster.kill(at);
     cluster.start(at);
@@ -163,7 +163,7 @@ void slow_scripts_queue_up(scripted_cluster& cluster) {
   cluster.wait(4200ms); // The second slot is decided after the first script, and has then waited for 3 s.
   expect_problem(cluster, other, "replica-busy", near_limit);
   cluster.wait(10s);
-  cluster.check(cluster.problems(other).find("--fail-slot") == std::string::npos, "a backlog is no reason for a restore");
+  cluster.check(!cluster.problems(other).contains("--fail-slot"), "a backlog is no reason for a restore");
   cluster.check(cluster.reply_to(waiting, 20'200ms).starts_with("UNKNOWN"), "other clients do not wait for the whole queue");
   cluster.wait(8s);
   cluster.expect(leader, "GET n", "26");

@@ -18,7 +18,7 @@ std::string port_of(node of) {
 }
 
 bool mentions(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 std::string reply_of(scripted_cluster& cluster, node at, const std::string& command) {

@@ -165,7 +165,7 @@ void all_disks_are_slow(scripted_cluster& cluster) {
   writers large{cluster, std::vector<node>(8, leader), set_command("large", 4 * megabyte), 2500ms};
   large.run_for(5s);
   for (node at : {0, 1, 2})
-    cluster.check(cluster.problems(at).find("disk-slow: ") != std::string::npos, "the status names each disk");
+    cluster.check(cluster.problems(at).contains("disk-slow: "), "the status names each disk");
   expect_elections(cluster, 0);
 }
 

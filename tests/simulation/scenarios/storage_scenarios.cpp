@@ -248,11 +248,11 @@ void database_disk_full(scripted_cluster& cluster) {
   host.disk().fill(0);
   cluster.expect(leader, "add 5", "5");
   cluster.wait(100ms);
-  cluster.check(!host.alive() && host.exit_reason().find("the database has failed") != std::string::npos, "the node stops");
+  cluster.check(!host.alive() && host.exit_reason().contains("the database has failed"), "the node stops");
   cluster.expect(other, "add 1", "6", 2s);
   cluster.start(full);
   cluster.wait_until("it stops again, at the start or while it catches up", 1s, [&] { return !host.alive(); });
-  cluster.check(host.exit_reason().find("No space left") != std::string::npos, "it names the reason");
+  cluster.check(host.exit_reason().contains("No space left"), "it names the reason");
   cluster.wait(100ms);
   host.disk().fill(std::nullopt);
   cluster.start(full);
@@ -291,7 +291,7 @@ void damaged_database(scripted_cluster& cluster) {
   cluster.expect(passive, "add 5", "5");
   cluster.wait(100ms);
   hooks.finds_damage = [] { return false; };
-  cluster.check(cluster.host(damaged).exit_reason().find("the database is damaged") != std::string::npos, "the node stops");
+  cluster.check(cluster.host(damaged).exit_reason().contains("the database is damaged"), "the node stops");
   cluster.start(damaged);
   cluster.wait_until("it fetches the state, once it knows that a peer has performed the write", 5s,
                      [&] { return snapshots_of(cluster, 3) > 0; });
@@ -336,7 +336,7 @@ void queued_slow_selects(scripted_cluster& cluster) {
   for (auto end = cluster.now() + 22s; cluster.now() < end; cluster.wait(50ms))
     cluster.expect(other, "slow-add 2", std::to_string(++sum), 50ms);
   cluster.check(hooks.scans == 3, "each query runs once");
-  cluster.check(cluster.problems(passive).find("slow-queries: ") != std::string::npos, "the status names the cause");
+  cluster.check(cluster.problems(passive).contains("slow-queries: "), "the status names the cause");
 }
 
 void parallel_selects(scripted_cluster& cluster) {
@@ -515,7 +515,7 @@ void restart_with_engine(scripted_cluster& cluster, node at, engine_version vers
 
 void check_needs_engine(scripted_cluster& cluster, node at, const std::string& version) {
   auto& host = cluster.host(at);
-  cluster.check(!host.alive() && host.exit_reason().find("needs the engine abacus " + version) != std::string::npos,
+  cluster.check(!host.alive() && host.exit_reason().contains("needs the engine abacus " + version),
                 "a node with another engine stops");
 }
 
@@ -611,7 +611,7 @@ role_definition replica_with_late_clients() {
 
 void first_engine_needs_replicas(scripted_cluster& cluster) {
   constexpr node staying = 0, asked = 1, down = 2;
-  auto is_wait_reported = [&] { return cluster.problems(staying).find("awaiting-engine: ") != std::string::npos; };
+  auto is_wait_reported = [&] { return cluster.problems(staying).contains("awaiting-engine: "); };
   for (node at = 0; at < 6; ++at)
     cluster.start(at);
   cluster.wait(6s);
@@ -619,7 +619,7 @@ void first_engine_needs_replicas(scripted_cluster& cluster) {
   cluster.kill(down);
   cluster.wait(3s);
   auto answer = cluster.ok_to_stop(asked);
-  cluster.check(answer.find("version of its engine") != std::string::npos, "ok-to-stop refuses a second one: " + answer);
+  cluster.check(answer.contains("version of its engine"), "ok-to-stop refuses a second one: " + answer);
   cluster.check(!is_wait_reported(), "two replicas can choose");
   cluster.kill(asked);
   cluster.wait(3s);
@@ -637,8 +637,7 @@ void first_engine_needs_majority(scripted_cluster& cluster) {
     cluster.start(at);
   }
   cluster.wait(10s);
-  cluster.check(cluster.problems(cluster.nodes().leader).find("awaiting-engine: ") != std::string::npos,
-                "the status names the wait");
+  cluster.check(cluster.problems(cluster.nodes().leader).contains("awaiting-engine: "), "the status names the wait");
   for (node at = 0; at < 3; ++at)
     cluster.check(cluster.host(at).has_roles(), "no node stops for the version of a minority");
   restart_with_engine(cluster, 0, 2'000'000);
@@ -654,7 +653,7 @@ void first_engine_after_removal(scripted_cluster& cluster) {
   cluster.kill(1);
   cluster.kill(2);
   cluster.wait(10s);
-  cluster.check(cluster.problems(0).find("awaiting-engine: ") != std::string::npos, "one of three replicas cannot choose");
+  cluster.check(cluster.problems(0).contains("awaiting-engine: "), "one of three replicas cannot choose");
   auto removal = cluster.start_ctl("remove-node c"); // The command ends only when node b has a snapshot too.
   cluster.wait(5s);
   cluster.expect(0, "add 1", "1");

@@ -120,8 +120,7 @@ void command_lacks_version(scripted_cluster& cluster) {
   cluster.start(c);
   cluster.wait(2s);
   for (auto at : {a, b, c})
-    cluster.check(cluster.problems(at).find("order, arity 2, write, since version 1") != std::string::npos,
-                  "status names the command");
+    cluster.check(cluster.problems(at).contains("order, arity 2, write, since version 1"), "status names the command");
   cluster.expect(a, "SET key value", "OK", 30ms);
 }
 

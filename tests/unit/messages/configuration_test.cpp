@@ -100,19 +100,19 @@ TEST_CASE("an invalid next configuration is refused with the reason") {
   std::vector<member> nodes{{1, "a", "h", 7, {"acceptor", "leader", "replica"}, 0}};
   configuration now{3, nodes};
   CHECK_FALSE(check_successor({4, nodes}, now));
-  CHECK(check_successor({3, nodes}, now).value().find("followed by number 4, not 3") != std::string::npos);
+  CHECK(check_successor({3, nodes}, now).value().contains("followed by number 4, not 3"));
   auto with = [&](member node) {
     auto all = nodes;
     all.push_back(std::move(node));
     return check_successor({4, all}, now).value_or("");
   };
   CHECK(with({2, "b", "h", 8, {"gateway"}, 4}).empty());
-  CHECK(with({2, "a", "h", 8, {"gateway"}, 4}).find("named twice") != std::string::npos);
-  CHECK(with({1, "b", "h", 8, {"gateway"}, 4}).find("id of another one") != std::string::npos);
-  CHECK(with({2, "", "h", 8, {"gateway"}, 4}).find("no name") != std::string::npos);
-  CHECK(with({2, "b", "h", 0, {"gateway"}, 4}).find("no name") != std::string::npos);
+  CHECK(with({2, "a", "h", 8, {"gateway"}, 4}).contains("named twice"));
+  CHECK(with({1, "b", "h", 8, {"gateway"}, 4}).contains("id of another one"));
+  CHECK(with({2, "", "h", 8, {"gateway"}, 4}).contains("no name"));
+  CHECK(with({2, "b", "h", 0, {"gateway"}, 4}).contains("no name"));
   nodes[0].roles = {"leader", "replica"};
-  CHECK(check_successor({4, nodes}, now).value().find("must be left") != std::string::npos);
+  CHECK(check_successor({4, nodes}, now).value().contains("must be left"));
 }
 
 TEST_CASE("a set of acceptors intersects every quorum if the other acceptors are too few") {

@@ -44,8 +44,8 @@ TEST_CASE_FIXTURE(explaining, "explain reports that a pvalue is not durable") {
   storage.waits = true;
   leader.send(subject, p2a_atom_v, value(1), uint64_t{1});
   run();
-  CHECK(explain(1).find("state accepted, not durable yet") != std::string::npos);
-  CHECK(explain(1).find("durable at ms") == std::string::npos);
+  CHECK(explain(1).contains("state accepted, not durable yet"));
+  CHECK(!explain(1).contains("durable at ms"));
 }
 
 TEST_CASE_FIXTURE(explaining, "after a restart, explain reports the pvalue without timestamps") {

@@ -94,7 +94,7 @@ TEST_CASE_FIXTURE(fixture, "a failed write stops the process, and no vote is sen
   storage.simulated_disk.behaviour().error_per_million = 1'000'000;
   finish();
   CHECK_FALSE(leader->has<message<schema::P2b>>());
-  CHECK(host->ended.find("Input/output error") != std::string::npos);
+  CHECK(host->ended.contains("Input/output error"));
 }
 
 TEST_CASE_FIXTURE(fixture, "one sync covers all p2a messages in the mailbox") {

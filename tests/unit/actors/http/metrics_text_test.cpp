@@ -21,7 +21,7 @@ std::string text_of(const status_entries& of_user, const status_entries& of_acce
 }
 
 bool has_line(const std::string& text, const std::string& line) {
-  return ("\n" + text).find("\n" + line + "\n") != std::string::npos;
+  return ("\n" + text).contains("\n" + line + "\n");
 }
 
 } // namespace

@@ -17,7 +17,7 @@ const std::string as_scraper = "Authorization: Basic c2NyYXBlcjpzZWNyZXQ=\r\n";
 TEST_CASE_FIXTURE(fixture, "a node that starts is alive and not ready") {
   CHECK(response_to(send("/livez")) == "200 ok\n");
   CHECK(response_to(send("/readyz")).starts_with("503 starting"));
-  CHECK(response_to(send("/metrics")).find("synod_node_ready{node=\"a\"} 0") != std::string::npos);
+  CHECK(response_to(send("/metrics")).contains("synod_node_ready{node=\"a\"} 0"));
 }
 
 TEST_CASE_FIXTURE(fixture, "/readyz gives the node's reason to any host, and refuses a misspelled parameter") {
@@ -38,8 +38,7 @@ TEST_CASE_FIXTURE(fixture, "another host needs the right monitor for the metrics
   }
   CHECK(response_to(send("/metrics", other_host, "Authorization: Basic YXBwOnNlY3JldA==\r\n")).starts_with("403 "));
   CHECK(*status_requests == 0);
-  CHECK(response_to(send("/metrics", other_host, as_scraper)).find("synod_http_failed_logins_total{node=\"a\"} 5")
-        != std::string::npos);
+  CHECK(response_to(send("/metrics", other_host, as_scraper)).contains("synod_http_failed_logins_total{node=\"a\"} 5"));
   CHECK_FALSE(clients->unauthenticated[last_client]);
   CHECK(response_to(send("/metrics", "[::ffff:127.0.0.1]:1")).starts_with("200 "));
 }
@@ -66,7 +65,7 @@ TEST_CASE_FIXTURE(fixture, "on loopback, the web UI refuses foreign names and fo
 TEST_CASE_FIXTURE(fixture, "the web UI has a content security policy, and its data needs the token") {
   const std::string host = "Host: localhost\r\n";
   auto client = send("/", "127.0.0.1:1", host);
-  CHECK(clients->take(client).find("Content-Security-Policy: default-src 'none'; script-src 'self';") != std::string::npos);
+  CHECK(clients->take(client).contains("Content-Security-Policy: default-src 'none'; script-src 'self';"));
   auto about = response_to(send("/data/about", "127.0.0.1:1", host));
   auto token = about.substr(about.find(":\"") + 2, 32);
   CHECK(response_to(send("/data/act", "127.0.0.1:1", host + "Synod-Token: " + token + "\r\n")) == "200 data of /data/act");

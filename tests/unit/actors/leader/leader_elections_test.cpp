@@ -20,7 +20,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a passive leader stays passive while the acti
     pong({4, 1, 1});
   }
   CHECK_FALSE(acceptors[0]->has<message<schema::P1a>>());
-  CHECK(outside->logged().find("the active leader is on node ") != std::string::npos);
+  CHECK(outside->logged().contains("the active leader is on node "));
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a leader that times out asks a relay to lead while the acceptors do not agree") {

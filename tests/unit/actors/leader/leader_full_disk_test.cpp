@@ -66,7 +66,7 @@ TEST_CASE_FIXTURE(fixture, "if no quorum has disk space, no new slot starts and 
   propose(value_of(mine, 4, 40));
   CHECK_FALSE(has_p2a());
   CHECK(outside->reported("leader ignored propose: no quorum of acceptors has disk space; slot=4"));
-  CHECK(outside->logged().find("writes fail with DISKFULL") != std::string::npos);
+  CHECK(outside->logged().contains("writes fail with DISKFULL"));
   SUBCASE("holes are still filled, because reads wait for later slots") {
     propose(value_of(mine, 2, 20));
     for (size_t i = 0; i < 3; ++i)

@@ -75,7 +75,7 @@ TEST_CASE_FIXTURE(fixture, "a leader holds the lease when each quorum of promise
   grant(2, asked_for_lease(2));
   CHECK(holds());
   CHECK(std::string{status("lease").getText().cStr()} == "held");
-  CHECK(outside->logged().find("holds the lease") != std::string::npos);
+  CHECK(outside->logged().contains("holds the lease"));
   CHECK(outside->reported("leader is now allowing leased reads"));
 }
 

@@ -118,7 +118,7 @@ TEST_CASE_FIXTURE(leader_fixture,
   pass(std::chrono::milliseconds{2000});
   CHECK_FALSE(has_p2a()); // Preemption stopped the commanders.
   CHECK(ballot_of(asked(0)->getBallot()) == ballot{5, 0, 1});
-  CHECK(outside->logged().find("leader starts an election: the leader on node ") != std::string::npos);
+  CHECK(outside->logged().contains("leader starts an election: the leader on node "));
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "C1: a restarted leader never uses a ballot of an earlier start") {

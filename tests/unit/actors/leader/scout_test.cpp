@@ -142,7 +142,7 @@ TEST_CASE_FIXTURE(leader_fixture, "a p1b with a higher ballot preempts a scout")
   promise(1, request);
   promise(2, request);
   CHECK_FALSE(active());
-  CHECK(outside->logged().find("lost the election to a higher ballot of node ") != std::string::npos);
+  CHECK(outside->logged().contains("lost the election to a higher ballot of node "));
   CHECK(std::string{status("watched ballot").getText().cStr()} == "3/node-1");
 }
 

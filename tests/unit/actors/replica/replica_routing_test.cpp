@@ -246,8 +246,8 @@ TEST_CASE_FIXTURE(replica_fixture, "while disks are full, new requests are refus
   CHECK(reply->getRefused());
   CHECK(reply->getFirstCid() == 2);
   auto why = std::string{reply->getReason().cStr()};
-  CHECK(why.find("node-1, node-2") != std::string::npos);
-  CHECK(why.find("full") != std::string::npos);
+  CHECK(why.contains("node-1, node-2"));
+  CHECK(why.contains("full"));
   client.send(subject, open_request(78));
   run();
   auto opened = std::get<0>(client->take<message<schema::Opened>>());

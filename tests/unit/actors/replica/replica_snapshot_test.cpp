@@ -165,7 +165,7 @@ TEST_CASE_FIXTURE(snapshot_fixture, "a failed snapshot is logged and retried, an
   disk.simulated_disk.behaviour().error_per_million = 1'000'000;
   decide_below(20);
   CHECK(number("slot_out") == 20);
-  CHECK(outside->logged().find("cannot write a snapshot") != std::string::npos);
+  CHECK(outside->logged().contains("cannot write a snapshot"));
   CHECK(outside->ended.empty());
   disk.simulated_disk.behaviour().error_per_million = 0;
   pass(milliseconds{2000});
@@ -196,7 +196,7 @@ TEST_CASE_FIXTURE(two_replicas, "a replica fetches a snapshot for truncated slot
   auto reached = number("slot_out");
   INFO(other_outside->logged());
   CHECK(reached > 40);
-  CHECK(other_outside->logged().find("installed a snapshot of slot " + std::to_string(reached)) != std::string::npos);
+  CHECK(other_outside->logged().contains("installed a snapshot of slot " + std::to_string(reached)));
   CHECK(number("sessions") == 1);
   CHECK(other_outside->reported("replica is now looking for a snapshot: the missing slots were truncated"));
   CHECK(other_outside->reported("replica is now continuing from a snapshot"));

@@ -130,7 +130,7 @@ TEST_CASE_FIXTURE(replica_fixture, "R1: a second, different decision for a slot 
   decide(4, {request_of(session, 2, {{"SET", "k", "fourth"}})}, 0, second_ballot);
   set_violation_handler(before);
   CHECK(found == "R1");
-  CHECK(outside->ended.find("slot 4") != std::string::npos);
+  CHECK(outside->ended.contains("slot 4"));
 }
 
 TEST_CASE_FIXTURE(replica_fixture, "R5: slot_in stays below slot_out + WINDOW") {
@@ -241,7 +241,7 @@ TEST_CASE_FIXTURE(replica_fixture, "a replica explains when it received a decisi
   open();
   auto text = explained(*this, subject, 2);
   CHECK(text.starts_with("replica: decision received at ms 5000, performed at ms 6000, ballot "));
-  CHECK(text.find(", proposer 0, requests 1, bytes ") != std::string::npos);
+  CHECK(text.contains(", proposer 0, requests 1, bytes "));
   CHECK(text.ends_with("slot_out 3"));
   CHECK(explained(*this, subject, 3) == "replica: slot_out 3");
 }

@@ -27,7 +27,7 @@ TEST_CASE("an error in a users file names the line and quotes no password") {
     auto table = user_table::parse("a read " + hash + "\n" + line, "users");
     REQUIRE_MESSAGE(!table, line);
     CHECK(text_of(table.error()).starts_with("users:2: "));
-    CHECK(text_of(table.error()).find("hunter2") == std::string::npos);
+    CHECK(!text_of(table.error()).contains("hunter2"));
   }
 }
 

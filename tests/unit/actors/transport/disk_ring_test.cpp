@@ -150,7 +150,7 @@ TEST_CASE_FIXTURE(fixture, "finish waits for the ring's write") {
 
 TEST_CASE_FIXTURE(fixture, "nothing is appended after a failed append") {
   CHECK(file->appended(caf::make_error(caf::sec::runtime_error, "injected")));
-  CHECK(to_string(records(10).append()).find("an earlier write") != std::string::npos);
+  CHECK(to_string(records(10).append()).contains("an earlier write"));
   std::promise<caf::error> reported;
   start([&](uint64_t number, auto& failure) {
     if (number == 1)

@@ -276,7 +276,7 @@ TEST_CASE("a heartbeat overtakes the large value of the same sender, and a remin
   sender->send(published, builder<schema::Reminder>{}.finish());
   sender->send(published, builder<schema::Heartbeat>{}.finish());
   auto bytes_before = [&, received = size_t{0}](const char* type) mutable {
-    for (auto next = subject.receive(); next.second.find(type) == std::string::npos; next = subject.receive())
+    for (auto next = subject.receive(); !next.second.contains(type); next = subject.receive())
       received += next.second.size();
     return received;
   };

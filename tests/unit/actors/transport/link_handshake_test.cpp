@@ -67,7 +67,7 @@ TEST_CASE_FIXTURE(fixture, "two processes of a cluster learn each other's node a
     auto b = connecting->finish(-1).tls, a = accepting->finish(-1).tls;
     b->write("from b");
     a->write("from a");
-    CHECK(std::string{b->output().begin(), b->output().end()}.find("from b") == std::string::npos);
+    CHECK(!std::string{b->output().begin(), b->output().end()}.contains("from b"));
     CHECK(transfer(*b, *a) == "from b");
     CHECK(transfer(*a, *b) == "from a");
     b->write("changed");
@@ -88,7 +88,7 @@ TEST_CASE_FIXTURE(fixture, "both sides name bytes that were changed in transit, 
       REQUIRE(transfer(*from, *to) == "failure");
       CHECK_MESSAGE(to->failure().value().starts_with("bytes were changed in transit"), *to->failure());
       REQUIRE(transfer(*to, *from) == "failure");
-      CHECK_MESSAGE(from->failure().value().find("certificate") == std::string::npos, *from->failure());
+      CHECK_MESSAGE(!from->failure().value().contains("certificate"), *from->failure());
       CHECK((offset == 0 || from->failure()->starts_with("bytes were changed in transit")));
     }
 }

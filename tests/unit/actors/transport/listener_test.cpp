@@ -147,8 +147,8 @@ TEST_CASE_FIXTURE(fixture, "a refusal is logged with the claimed name only if th
   for (auto* name : {"b", "your bank"})
     CHECK(!test_peer{subject->bound().port}.is_accepted(std::make_shared<cluster_keys>(config), name));
   subject->close();
-  CHECK(logged.str().find("that claims to be node b is refused: it uses another secret") != std::string::npos);
-  CHECK(logged.str().find("your bank") == std::string::npos);
+  CHECK(logged.str().contains("that claims to be node b is refused: it uses another secret"));
+  CHECK(!logged.str().contains("your bank"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a silent peer is disconnected after the handshake timeout") {

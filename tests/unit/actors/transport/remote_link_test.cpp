@@ -35,7 +35,7 @@ TEST_CASE_FIXTURE(fixture, "floating-point infinity can be sent in a message and
   for (double number : {-1.5, limits::infinity(), limits::denorm_min()})
     CHECK(ask<double>(self, served_proxy, number).first == number);
   self->send_exit(served, caf::make_error(caf::sec::runtime_error, limits::infinity()));
-  CHECK(reason_of_end(self).find("inf") != std::string::npos);
+  CHECK(reason_of_end(self).contains("inf"));
 }
 
 TEST_CASE_FIXTURE(fixture, "messages arrive in their order") {
@@ -204,7 +204,7 @@ TEST_CASE("CAF's publish and remote_actor are refused") {
   auto actor = subject.echo();
   auto published = subject.system.middleman().publish(actor, 0);
   REQUIRE(!published);
-  CHECK(text_of(published.error()).find("Synod opens no port") != std::string::npos);
+  CHECK(text_of(published.error()).contains("Synod opens no port"));
   CHECK(!subject.system.middleman().remote_actor("127.0.0.1", 1));
   end(actor);
 }

@@ -49,7 +49,7 @@ inline node_report not_reached(const std::string& name, node_id id, const std::s
 }
 
 inline bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 } // namespace synod::test

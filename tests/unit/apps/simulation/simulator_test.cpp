@@ -118,9 +118,9 @@ TEST_CASE("a branch has the frames of its origin up to the viewer's action") {
   };
   auto origin = frames_of(""), branch = frames_of("300:kill:b");
   auto common = branch.rfind('\n', branch.find(R"("kind":"branch")"));
-  CHECK(branch.find(R"("kind":"branch","n":30)") != std::string::npos);
+  CHECK(branch.contains(R"("kind":"branch","n":30)"));
   CHECK(origin.substr(0, common) == branch.substr(0, common));
-  CHECK(branch.find("SET greeting") == std::string::npos);
+  CHECK(!branch.contains("SET greeting"));
 }
 
 TEST_CASE("a viewer may stop the node that a scenario has cloned") {
@@ -136,7 +136,7 @@ TEST_CASE("a viewer may stop the node that a scenario has cloned") {
   auto next_frame = std::stoul(origin.substr(origin.find(number_key, origin.find("IS A CLONE")) + number_key.size(), 20));
   auto recording = record("do1", std::to_string(next_frame + 100) + ":kill:a");
   CHECK(recording.find("IS A CLONE") < recording.find(R"("kind":"branch")"));
-  CHECK(recording.find(R"("kind":"broken")") == std::string::npos);
+  CHECK(!recording.contains(R"("kind":"broken")"));
 }
 
 TEST_CASE("no actions of a viewer break an invariant") {
@@ -229,7 +229,7 @@ TEST_CASE("the simulator names the slot at which a replica first differs") {
   options.faults.reset();
   auto result = run(options, known);
   REQUIRE(result.broken);
-  CHECK(result.broken->text.find("differs from the reference first after slot ") != std::string::npos);
+  CHECK(result.broken->text.contains("differs from the reference first after slot "));
 }
 
 TEST_CASE("the simulator finds an apply that sets an appended field before the version is raised") {
@@ -263,7 +263,7 @@ TEST_CASE("the simulator finds an apply that sets an appended field before the v
     CHECK(run(options, known).broken.value_or(violation{}).text == "");
   CHECK(has_sent_limit);
   sets_limit_from = 1;
-  CHECK(run(options, known).broken.value_or(violation{}).text.find("appended field") != std::string::npos);
+  CHECK(run(options, known).broken.value_or(violation{}).text.contains("appended field"));
 }
 
 TEST_CASE("a workload places its roles, sets their options and inspects them") {
@@ -321,12 +321,12 @@ TEST_CASE("a run that crashes is reported as a failure") {
 
 TEST_CASE("the command that repeats a run lists its fixed or excluded faults") {
   auto options = seed(3);
-  CHECK(command_line(options).find("--faults=all ") != std::string::npos);
+  CHECK(command_line(options).contains("--faults=all "));
   REQUIRE(!parse_faults("all,-kill,-clock", options.faults));
-  CHECK(command_line(options).find("--faults=all,-kill,-clock ") != std::string::npos);
+  CHECK(command_line(options).contains("--faults=all,-kill,-clock "));
   options.draws_faults = false;
   REQUIRE(!parse_faults("kill,clock", options.faults));
-  CHECK(command_line(options).find("--faults=kill,clock ") != std::string::npos);
+  CHECK(command_line(options).contains("--faults=kill,clock "));
 }
 
 } // namespace synod::simulator_test

@@ -88,8 +88,7 @@ TEST_CASE("the simulator refuses a detached child") {
 }
 
 TEST_CASE("the simulator and a cluster in one process name an undeclared type in a child's message") {
-  CHECK(verdict_of([](auto& self) { send_from_child(self, [](auto&) {}); }).find("undeclared cannot be sent")
-        != std::string::npos);
+  CHECK(verdict_of([](auto& self) { send_from_child(self, [](auto&) {}); }).contains("undeclared cannot be sent"));
   std::promise<caf::error> failure;
   std::once_flag first;
   local_cluster_options options;

@@ -2,9 +2,10 @@
 #include "apps/sqlite/sql_machine.hpp"
 
 #include "synod/actors/role/machine/layout.hpp"
-#include <thread>
 
+#include <climits>
 #include <cstdlib>
+#include <thread>
 
 #include <sqlite3.h>
 
@@ -293,7 +294,7 @@ TEST_CASE("a write that changes the schema reads no foreign keys, unless it is s
   static int lists = 0;
   auto count = [](sqlite3* handle, char**, const sqlite3_api_routines*) {
     auto trace = [](unsigned, void*, void*, void* sql) {
-      lists += std::string_view{static_cast<const char*>(sql)}.find("foreign_key_list") != std::string_view::npos;
+      lists += std::string_view{static_cast<const char*>(sql)}.contains("foreign_key_list");
       return 0;
     };
     return sqlite3_trace_v2(handle, SQLITE_TRACE_STMT, trace, nullptr);

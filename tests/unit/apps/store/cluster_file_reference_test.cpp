@@ -38,7 +38,7 @@ std::string agreement_of(const std::string& table, const std::string& key, const
   options.set(key, int64_t{7});
   if (!disagreement(before, shared_settings_of(config)))
     return "no";
-  return std::ranges::count(options.first_values(), key) > 0 ? "at first" : "**yes**";
+  return std::ranges::contains(options.first_values(), key) ? "at first" : "**yes**";
 }
 
 std::string markdown_of(const registry& known) {

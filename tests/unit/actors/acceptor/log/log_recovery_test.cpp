@@ -94,7 +94,7 @@ TEST_CASE_FIXTURE(fixture, "a torn tail is cut and reported, and new records ove
   write(1, 5);
   overwrite(offset_of(5) + 40, "torn");
   CHECK(replayed() == numbers(1, 4));
-  CHECK(cut.find("cut ") != std::string::npos);
+  CHECK(cut.contains("cut "));
   write(50, 52);
   CHECK(replayed() == std::vector<int64_t>{1, 2, 3, 4, 50, 51, 52});
 }
@@ -105,7 +105,7 @@ TEST_CASE_FIXTURE(fixture, "a write that is torn within a record header is repor
     write(5, 5);
     overwrite(offset_of(5) + kept, std::string(record_bytes(numbered(5)) - kept, '\0'));
     CHECK(replayed() == numbers(1, 4));
-    CHECK(cut.find("cut ") != std::string::npos);
+    CHECK(cut.contains("cut "));
   }
 }
 
@@ -116,7 +116,7 @@ TEST_CASE_FIXTURE(fixture, "a flipped bit in the header of the last record is re
     auto offset = offset_of(5) + byte;
     overwrite(offset, {static_cast<char>(bytes()[offset] ^ 4)});
     CHECK(replayed() == numbers(1, 4));
-    CHECK(cut.find("cut ") != std::string::npos);
+    CHECK(cut.contains("cut "));
   }
 }
 
@@ -256,7 +256,7 @@ TEST_CASE_FIXTURE(fixture, "a truncated or missing file is refused") {
     fs::resize_file(segment(last() - 1), 5000); // The very last segment is only prepared.
   }
   replayed();
-  CHECK(problem().find("damaged") != std::string::npos);
+  CHECK(problem().contains("damaged"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a record forged in a client's value is ignored") {
@@ -271,7 +271,7 @@ TEST_CASE_FIXTURE(fixture, "a record forged in a client's value is ignored") {
   overwrite(offset + record_bytes(numbered(3)), forged);
   CHECK(replayed() == numbers(1, 2));
   CHECK(!failure);
-  CHECK(cut.find("cut ") != std::string::npos);
+  CHECK(cut.contains("cut "));
 }
 
 TEST_CASE_FIXTURE(fixture, "a log of another node is refused") {
@@ -279,7 +279,7 @@ TEST_CASE_FIXTURE(fixture, "a log of another node is refused") {
   auto other = options();
   other.node = "b";
   replayed(other);
-  CHECK(problem().find("belongs to node 'a'") != std::string::npos);
+  CHECK(problem().contains("belongs to node 'a'"));
 }
 
 TEST_CASE_FIXTURE(fixture, "recovery removes a prepared but unused segment") {
@@ -294,7 +294,7 @@ TEST_CASE_FIXTURE(fixture, "the error for an unwritable directory names the path
   auto on_full_disk = options();
   on_full_disk.directory = "/dev/full/log";
   replayed(on_full_disk);
-  CHECK(problem().find("/dev/full") != std::string::npos);
+  CHECK(problem().contains("/dev/full"));
 }
 
 } // namespace synod::recovery_test

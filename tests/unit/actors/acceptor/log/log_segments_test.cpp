@@ -79,21 +79,20 @@ TEST_CASE_FIXTURE(fixture, "a new segment has the requested size and contains ze
 TEST_CASE_FIXTURE(fixture, "a segment without a cluster id belongs to no cluster") {
   log_segments own{{"/log", "test", "a", 8192, 0, false, uint64_t{7} << 32}};
   message<schema::SegmentStart> start{segments.start_of(1, 8192)};
-  CHECK(to_string(own.check_start(*start, 1, 8192)).find("bootstrapped or restored separately") != std::string::npos);
+  CHECK(to_string(own.check_start(*start, 1, 8192)).contains("bootstrapped or restored separately"));
 }
 
 TEST_CASE_FIXTURE(fixture, "errors for a wrong version or node name the found and the expected value") {
   builder<schema::SegmentStart> older;
   older->setFormatVersion(1);
   auto refused = to_string(segments.check_start(*older.finish(), 1, 8192));
-  CHECK(refused.find("has format version 1, expected 5") != std::string::npos);
+  CHECK(refused.contains("has format version 1, expected 5"));
   log_segments others{{"/log", "test", "b", 8192}};
   message<schema::SegmentStart> start{others.start_of(1, 8192)};
-  CHECK(to_string(segments.check_start(*start, 1, 8192)).find("belongs to node 'b' of cluster 'test', not to 'a'")
-        != std::string::npos);
+  CHECK(to_string(segments.check_start(*start, 1, 8192)).contains("belongs to node 'b' of cluster 'test', not to 'a'"));
   CHECK(!others.check_start(*start, 1, 8192));
-  CHECK(to_string(others.check_start(*start, 1, 8191)).find("truncated at offset 8191") != std::string::npos);
-  CHECK(to_string(others.check_start(*start, 2, 8192)).find("the header belongs to segment 1") != std::string::npos);
+  CHECK(to_string(others.check_start(*start, 1, 8191)).contains("truncated at offset 8191"));
+  CHECK(to_string(others.check_start(*start, 2, 8192)).contains("the header belongs to segment 1"));
 }
 
 } // namespace synod::segments_test

@@ -172,8 +172,8 @@ TEST_CASE_FIXTURE(fixture, "reading a damaged record returns an error with file 
   std::span<const std::byte> parts[]{damage};
   REQUIRE(!(*files->open("/log/000000000001.log"))->write(where.offset + 40, parts));
   auto failure = to_string(x.log->read({where}, std::make_shared<std::vector<block_ptr>>()).run());
-  CHECK(failure.find("000000000001.log") != std::string::npos);
-  CHECK(failure.find("offset " + std::to_string(where.offset) + ": the record is damaged") != std::string::npos);
+  CHECK(failure.contains("000000000001.log"));
+  CHECK(failure.contains("offset " + std::to_string(where.offset) + ": the record is damaged"));
 }
 
 namespace {

@@ -44,9 +44,6 @@ struct detached_coroutine {
   };
 };
 
-#ifdef __clang__ // Clang 14 cannot compile a coroutine with this check.
-[[clang::no_sanitize("function")]]
-#endif
 detached_coroutine await_total(awaitable<int64_t> added, int64_t& total) {
   total = co_await added;
 }

@@ -125,59 +125,45 @@ TEST_CASE("a sender learns of each message that a full link drops, and its monit
 
 TEST_CASE("a requester gets the exception of the receiver's inspect") {
   for (auto has_links : {true, false})
-    CHECK(outcome_of<std::string>(has_links,
-                                  [](auto& self, auto& other, auto, auto& result) {
-                                    self.request(other, caf::infinite, unreadable{})
-                                      .then([](int) {}, [&](caf::error& why) { result.set_value(to_string(why)); });
-                                  })
-            .find("this cannot be read")
-          != std::string::npos);
+    CHECK(outcome_of<std::string>(has_links, [](auto& self, auto& other, auto, auto& result) {
+            self.request(other, caf::infinite, unreadable{})
+              .then([](int) {}, [&](caf::error& why) { result.set_value(to_string(why)); });
+          }).contains("this cannot be read"));
 }
 
 TEST_CASE("a sender learns that its type is not registered") {
   for (auto has_links : {true, false})
-    CHECK(outcome_of<std::string>(has_links,
-                                  [](auto& self, auto& other, auto, auto& result) {
-                                    self.set_error_handler([&](caf::error& why) { result.set_value(to_string(why)); });
-                                    self.send(other, decided{});
-                                  })
-            .find("synod::decided cannot be sent")
-          != std::string::npos);
+    CHECK(outcome_of<std::string>(has_links, [](auto& self, auto& other, auto, auto& result) {
+            self.set_error_handler([&](caf::error& why) { result.set_value(to_string(why)); });
+            self.send(other, decided{});
+          }).contains("synod::decided cannot be sent"));
 }
 
 TEST_CASE("a role learns once of the failure of a linked actor on another node, and stops although it has its own exit handler") {
   for (auto has_links : {true, false})
     for (auto has_exit_handler : {true, false})
-      CHECK(outcome_of<std::string>(has_links,
-                                    [=](scripted_role& self, auto&, auto node, auto& result) {
-                                      if (has_exit_handler)
-                                        self.set_exit_handler([&result, &self](caf::exit_msg& x) {
-                                          if (x.source != self.address())
-                                            result.set_value(to_string(x.reason));
-                                        });
-                                      self.set_down_handler([&](caf::down_msg& x) { result.set_value(to_string(x.reason)); });
-                                      self.actors.spawn<caf::actor>(&self, node, "failing", {},
-                                                                    [&self](caf::expected<caf::actor> child) {
-                                                                      self.link_to(child.value());
-                                                                      self.send(*child, 1);
-                                                                    });
-                                    })
-              .find("a bad day")
-            != std::string::npos);
+      CHECK(outcome_of<std::string>(has_links, [=](scripted_role& self, auto&, auto node, auto& result) {
+              if (has_exit_handler)
+                self.set_exit_handler([&result, &self](caf::exit_msg& x) {
+                  if (x.source != self.address())
+                    result.set_value(to_string(x.reason));
+                });
+              self.set_down_handler([&](caf::down_msg& x) { result.set_value(to_string(x.reason)); });
+              self.actors.spawn<caf::actor>(&self, node, "failing", {}, [&self](caf::expected<caf::actor> child) {
+                self.link_to(child.value());
+                self.send(*child, 1);
+              });
+            }).contains("a bad day"));
 }
 
 TEST_CASE("a role that waits for a local actor gets an error with its name") {
   for (auto is_plain : {true, false})
-    CHECK(outcome_of<std::string>(
-            false,
-            [=](scripted_role& self, auto& other, auto, auto& result) {
-              auto plain = self.spawn<failing_actor, caf::linked>();
-              caf::scoped_actor waiter{self.system()};
-              waiter->request(is_plain ? plain : other, is_plain ? caf::duration{patience} : caf::infinite, caf::get_atom::value)
-                .receive([](int) {}, [&](caf::error& why) { result.set_value(to_string(why)); });
-            })
-            .find("role odd must not wait")
-          != std::string::npos);
+    CHECK(outcome_of<std::string>(false, [=](scripted_role& self, auto& other, auto, auto& result) {
+            auto plain = self.spawn<failing_actor, caf::linked>();
+            caf::scoped_actor waiter{self.system()};
+            waiter->request(is_plain ? plain : other, is_plain ? caf::duration{patience} : caf::infinite, caf::get_atom::value)
+              .receive([](int) {}, [&](caf::error& why) { result.set_value(to_string(why)); });
+          }).contains("role odd must not wait"));
 }
 
 TEST_CASE("a cluster serves while a role's job blocks, and the job cannot use the role's client") {

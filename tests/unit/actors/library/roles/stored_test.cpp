@@ -120,7 +120,7 @@ TEST_CASE_FIXTURE(fixture, "a start repairs one damaged copy of a stored value, 
   restart();
   set("some text");
   run();
-  CHECK(restart<bool>().find("mine/memory: holds a value of another type") != std::string::npos);
+  CHECK(restart<bool>().contains("mine/memory: holds a value of another type"));
   for (size_t offset : {0, 4096}) {
     damage(offset);
     REQUIRE(restart().empty());
@@ -128,17 +128,17 @@ TEST_CASE_FIXTURE(fixture, "a start repairs one damaged copy of a stored value, 
   }
   damage(0);
   damage(4096);
-  CHECK(restart().find("mine/memory: is damaged") != std::string::npos);
+  CHECK(restart().contains("mine/memory: is damaged"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a start refuses a type that would read the same bytes as another value") {
   SUBCASE("a signed number") {
     REQUIRE(restart<uint64_t>().empty());
-    CHECK(restart<int64_t>().find(R"(has "int64" in this program)") != std::string::npos);
+    CHECK(restart<int64_t>().contains(R"(has "int64" in this program)"));
   }
   SUBCASE("another initial value") {
     REQUIRE(restart<first_release>().empty());
-    CHECK(restart<other_initial_value>().find("limit: uint64 = 20") != std::string::npos);
+    CHECK(restart<other_initial_value>().contains("limit: uint64 = 20"));
   }
 }
 
@@ -152,7 +152,7 @@ TEST_CASE_FIXTURE(fixture, "a stored value may gain a field, and may lose it aga
   CHECK(known<appended_field>().value().limit == 7);
   known<appended_field>().set({7, 1});
   run();
-  CHECK(restart<first_release>().find("holds a value of another type") != std::string::npos);
+  CHECK(restart<first_release>().contains("holds a value of another type"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a random initial value stays the same until its file is lost") {

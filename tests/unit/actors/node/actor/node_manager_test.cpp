@@ -140,7 +140,7 @@ struct fixture {
 };
 
 bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 } // namespace

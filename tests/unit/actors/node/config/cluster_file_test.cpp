@@ -53,7 +53,7 @@ std::string tally_file(const std::string& keys) {
   return replaced(valid, "\"gateway\"]", "\"gateway\", \"tally\"]\n" + keys);
 }
 
-#define CHECK_ERROR(text, part) CHECK_MESSAGE(error_of(text).find(part) != std::string::npos, error_of(text))
+#define CHECK_ERROR(text, part) CHECK_MESSAGE(error_of(text).contains(part), error_of(text))
 
 } // namespace
 
@@ -179,9 +179,9 @@ TEST_CASE("the secret file is relative to the cluster file and must not be world
   CHECK(
     error().starts_with(file + ":1: key 'secret-file': " + secret_path + ": expected 16 to 1024 bytes in each line, found 9"));
   write("");
-  CHECK(error().find("found 0") != std::string::npos);
+  CHECK(error().contains("found 0"));
   write(std::string(1025, 'x'));
-  CHECK(error().find("found 1025") != std::string::npos);
+  CHECK(error().contains("found 1025"));
   write(std::string(2 << 20, 'x'));
   CHECK(error().ends_with(secret_path + ": is too large: expected at most 1048576 bytes"));
   CHECK_ERROR("secret-file = 5\n" + valid, "file.conf:1: key 'secret-file': expected a string");
@@ -195,14 +195,13 @@ TEST_CASE("--secret-file overrides the key secret-file, whose file then need not
   std::filesystem::permissions(given, std::filesystem::perms{0400});
   REQUIRE(read_cluster(file, test::with_strings(), given));
   CHECK(read_cluster(file, test::with_strings(), given)->secrets.at(0) == "given in another way");
-  CHECK(text_of(read_cluster(file, test::with_strings(), file).error()).find("--secret-file: " + file + ": everybody")
-        != std::string::npos);
+  CHECK(text_of(read_cluster(file, test::with_strings(), file).error()).contains("--secret-file: " + file + ": everybody"));
   auto empty = (scratch.path() / "empty").string();
   std::ofstream{empty} << "\n";
   std::filesystem::permissions(empty, std::filesystem::perms{0400});
-  CHECK(text_of(read_cluster(file, test::with_strings(), empty).error()).find("not there: cannot be read") != std::string::npos);
+  CHECK(text_of(read_cluster(file, test::with_strings(), empty).error()).contains("not there: cannot be read"));
   std::ofstream{file} << "secret-file = \"empty\"\n" << valid;
-  CHECK(text_of(read_cluster(file, test::with_strings(), empty).error()).find("found 0") != std::string::npos);
+  CHECK(text_of(read_cluster(file, test::with_strings(), empty).error()).contains("found 0"));
   std::ofstream{file} << valid;
   REQUIRE(read_cluster(file, test::with_strings(), empty));
   CHECK(read_cluster(file, test::with_strings(), empty)->secrets.empty());
@@ -310,7 +309,7 @@ TEST_CASE("the port of a user's role is checked like the gateway's") {
   };
   for (auto& entry : cases) {
     auto problem = error_of(entry.first, with_tally());
-    CHECK_MESSAGE(problem.find(entry.second) != std::string::npos, problem);
+    CHECK_MESSAGE(problem.contains(entry.second), problem);
   }
 }
 
@@ -333,7 +332,7 @@ TEST_CASE("the key resp needs the role gateway") {
 TEST_CASE("the error for a renamed key has the new name") {
   auto refused = parse_cluster("may-found = true\n" + valid, "file.conf", test::with_strings());
   REQUIRE(!refused);
-  CHECK(to_string(refused.error()).find("has a new name: expected 'auto-bootstrap'") != std::string::npos);
+  CHECK(to_string(refused.error()).contains("has a new name: expected 'auto-bootstrap'"));
 }
 
 } // namespace synod::cluster_file_test

@@ -31,7 +31,7 @@ TEST_CASE("a changed file is loaded when it is stable, and an invalid one is rep
   CHECK(users_after(line("a") + line("b")) == 2);
   for (auto is_reported : {false, true, false}) {
     CHECK(users_after("nonsense") == 2);
-    CHECK((logged.str().find("users-file was not reloaded") != std::string::npos) == is_reported);
+    CHECK((logged.str().contains("users-file was not reloaded")) == is_reported);
   }
 }
 

@@ -145,11 +145,11 @@ TEST_CASE("a node with the key leads is preferred by exactly those groups") {
   CHECK(preferred_leaders(with_nodes({"leads = [1, 2, 3, 5]", "", ""})) == "baaaca");
   CHECK(preferred_leaders(with_nodes({"leads = []", "leads = [4]"})) == "b");
   auto error_of = [](const std::string& text) { return text_of(parse(text).error()); };
-  CHECK(error_of(with_nodes({"leads = [1]", "leads = [1]"})).find("lists group 1 too") != std::string::npos);
-  CHECK(error_of(with_nodes({"", "leads = [1]\ngroups = [2]"})).find("has no leader in group 1") != std::string::npos);
-  CHECK(error_of(with_nodes({"leads = [6]"})).find("has no leader in group 6") != std::string::npos);
-  CHECK(error_of(with_nodes({"leads = 1"})).find("expected a list") != std::string::npos);
-  CHECK(error_of(with_nodes({"leads = []\n[leader]\npreferred = \"a\""})).find("expected either") != std::string::npos);
+  CHECK(error_of(with_nodes({"leads = [1]", "leads = [1]"})).contains("lists group 1 too"));
+  CHECK(error_of(with_nodes({"", "leads = [1]\ngroups = [2]"})).contains("has no leader in group 1"));
+  CHECK(error_of(with_nodes({"leads = [6]"})).contains("has no leader in group 6"));
+  CHECK(error_of(with_nodes({"leads = 1"})).contains("expected a list"));
+  CHECK(error_of(with_nodes({"leads = []\n[leader]\npreferred = \"a\""})).contains("expected either"));
 }
 
 } // namespace synod::groups_test

@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(fixture, "different settings and equal ids found nothing, and 
   }
   for (int round = 0; round < 3; ++round)
     CHECK_FALSE(subject.on_poll(both_empty()));
-  CHECK(subject.reason().find(expected) != std::string::npos);
+  CHECK(subject.reason().contains(expected));
 }
 
 TEST_CASE_FIXTURE(fixture, "an empty node does not choose between two clusters") {

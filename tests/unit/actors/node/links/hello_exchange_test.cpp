@@ -51,7 +51,7 @@ private:
 };
 
 bool has(const std::optional<std::string>& text, const std::string& part) {
-  return text && text->find(part) != std::string::npos;
+  return text && text->contains(part);
 }
 
 } // namespace

@@ -31,8 +31,8 @@ TEST_CASE("releases that differ only in a later version work together") {
 TEST_CASE("releases that differ in a common version refuse each other, and name the command") {
   auto careless = of({.is_later = true, .forgets_version = true});
   for (auto& other : {of({}), of({.is_later = true})}) {
-    CHECK(conflict(careless, other).value().find("local=\"order, arity 2, write, since version 1\"") != std::string::npos);
-    CHECK(conflict(other, careless).value().find("peer=\"order, arity 2, write, since version 1\"") != std::string::npos);
+    CHECK(conflict(careless, other).value().contains("local=\"order, arity 2, write, since version 1\""));
+    CHECK(conflict(other, careless).value().contains("peer=\"order, arity 2, write, since version 1\""));
   }
 }
 

@@ -31,7 +31,7 @@ TEST_CASE("a line names the group of its node") {
   for (auto [json, part] : {std::pair{false, "a/12: started"}, {true, R"("node":"a","message":"started","group":12})"}}) {
     spdlog::memory_buf_t line;
     make_log_formatter(json, false)->format({"a/12", spdlog::level::info, "started"}, line);
-    CHECK(std::string_view{line.data(), line.size()}.find(part) != std::string_view::npos);
+    CHECK(std::string_view{line.data(), line.size()}.contains(part));
   }
 }
 

@@ -62,7 +62,7 @@ TEST_CASE_FIXTURE(fixture, "a change that waits for snapshots names the replicas
   CHECK(poller.state().getText().endsWith("start or remove the nodes that do not answer: b"));
   connect(named("b"));
   remove("c");
-  CHECK(std::string{poller.state().getText().cStr()}.find("do not answer") == std::string::npos);
+  CHECK(!std::string{poller.state().getText().cStr()}.contains("do not answer"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a removal spares a node that has taken the name afterwards") {

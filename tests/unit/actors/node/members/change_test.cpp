@@ -21,7 +21,7 @@ std::string plan_for(const std::vector<member>& wanted) {
 }
 
 bool has(const std::optional<std::string>& text, const std::string& part) {
-  return text && text->find(part) != std::string::npos;
+  return text && text->contains(part);
 }
 
 } // namespace

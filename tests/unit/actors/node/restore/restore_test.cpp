@@ -77,8 +77,7 @@ struct fixture {
 
   bool is_whole() {
     auto all = stored();
-    return all.find("PROBLEM") == std::string::npos && all.find("first kept slot 42, highest slot 41") != std::string::npos
-           && all.find("every slot below 42") != std::string::npos;
+    return !all.contains("PROBLEM") && all.contains("first kept slot 42, highest slot 41") && all.contains("every slot below 42");
   }
 
   simulation::simulated_disk on{1, 0};
@@ -140,7 +139,7 @@ TEST_CASE_FIXTURE(fixture, "a crash during restore leaves a complete data direct
       CHECK(!directory.read(*files));
     } else if (auto wrong = directory.read(*files)) {
       ++partial;
-      CHECK(text_of(wrong).find("is not empty and not a data directory") != std::string::npos);
+      CHECK(text_of(wrong).contains("is not empty and not a data directory"));
     }
     if (!has_identity()) { // The same command completes it.
       CHECK(restore() == "");

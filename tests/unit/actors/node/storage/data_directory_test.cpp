@@ -120,7 +120,7 @@ TEST_CASE_FIXTURE(fixture, "a directory that lacks an entry from its last start 
     REQUIRE(!files->remove("/data/nodes"));
   }
   REQUIRE(!open());
-  CHECK(subject.defect().value().find("missing " + gone + " (had data") != std::string::npos);
+  CHECK(subject.defect().value().contains("missing " + gone + " (had data"));
 }
 
 TEST_CASE_FIXTURE(fixture, "has_stored reports whether a role had data at an earlier start") {
@@ -146,7 +146,7 @@ TEST_CASE_FIXTURE(fixture, "a directory of another node or cluster is refused") 
     auto wrong = open(cluster, node);
     REQUIRE(wrong);
     CHECK(wrong == caf::sec::invalid_argument);
-    CHECK(text_of(wrong).find("belongs to node 'a' of cluster 'test'") != std::string::npos);
+    CHECK(text_of(wrong).contains("belongs to node 'a' of cluster 'test'"));
   }
 }
 
@@ -165,7 +165,7 @@ TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refu
   REQUIRE(wrong);
   CHECK((on.copy() == before));
   CHECK(wrong == caf::sec::invalid_argument);
-  CHECK(text_of(wrong).find("has format version 6, but this program supports only version 9") != std::string::npos);
+  CHECK(text_of(wrong).contains("has format version 6, but this program supports only version 9"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a directory that holds something else is refused") {
@@ -175,7 +175,7 @@ TEST_CASE_FIXTURE(fixture, "a directory that holds something else is refused") {
   auto wrong = open();
   REQUIRE(wrong);
   CHECK(wrong == caf::sec::invalid_argument);
-  CHECK(text_of(wrong).find("photo.jpg") != std::string::npos);
+  CHECK(text_of(wrong).contains("photo.jpg"));
   REQUIRE(!files->remove("/data/photo.jpg"));
   CHECK(!open());
 }
@@ -194,7 +194,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged file is refused") {
   auto wrong = open();
   REQUIRE(wrong);
   CHECK(wrong == caf::sec::invalid_argument);
-  CHECK(text_of(wrong).find(file + ": is damaged") != std::string::npos);
+  CHECK(text_of(wrong).contains(file + ": is damaged"));
 }
 
 TEST_CASE_FIXTURE(fixture, "reading a directory writes no file") {
@@ -246,7 +246,7 @@ TEST_CASE("one process at a time uses a directory") {
   CHECK(!first.acquire(directory.path()));
   auto wrong = second.acquire(directory.path());
   REQUIRE(wrong);
-  CHECK(text_of(wrong).find("another process uses this data directory") != std::string::npos);
+  CHECK(text_of(wrong).contains("another process uses this data directory"));
 }
 
 TEST_CASE("the lock applies to the directory itself and needs no file") {
@@ -254,7 +254,7 @@ TEST_CASE("the lock applies to the directory itself and needs no file") {
   directory_lock first, second, third;
   CHECK(!first.acquire(directory.path()));
   std::filesystem::remove_all(directory.path());
-  CHECK(text_of(second.acquire(directory.path())).find("cannot open") != std::string::npos);
+  CHECK(text_of(second.acquire(directory.path())).contains("cannot open"));
   std::filesystem::create_directory(directory.path());
   CHECK(!third.acquire(directory.path())); // A new directory with the same name.
   CHECK(std::filesystem::is_empty(directory.path()));

@@ -97,7 +97,7 @@ TEST_CASE_FIXTURE(fixture, "a file is written in parts, grows, and is read back"
   CHECK((*file)->size() == 16);
   CHECK(content_of(files, path("f")) == "onethreeonethree");
   std::byte beyond[4];
-  CHECK(to_string((*file)->read(14, beyond)).find("ends at offset 16") != std::string::npos);
+  CHECK(to_string((*file)->read(14, beyond)).contains("ends at offset 16"));
   CHECK((*files.create(path("f")))->size() == 0);
 }
 
@@ -216,14 +216,14 @@ TEST_CASE_FIXTURE(fixture, "an error names the file and the cause") {
   for (auto& text : {to_string(files.open(missing).error()), to_string(files.remove(missing)),
                      to_string(files.rename(missing, path("f"))), to_string(files.list(missing).error()),
                      to_string(files.sync_directory(missing)), to_string(files.create(missing / "f").error())}) {
-    CHECK(text.find(missing.string()) != std::string::npos);
-    CHECK(text.find("No such file") != std::string::npos);
+    CHECK(text.contains(missing.string()));
+    CHECK(text.contains("No such file"));
   }
   REQUIRE(files.create(path("f")));
-  CHECK(to_string(files.make_directory(path("f"))).find("is not a directory") != std::string::npos);
-  CHECK(to_string(files.make_directory(path("f") / "")).find("is not a directory") != std::string::npos);
-  CHECK(to_string(files.make_directory(path("f") / "g")).find((path("f") / "g").string()) != std::string::npos);
-  CHECK(to_string(files.make_directory("/proc/none")).find("/proc/none: cannot create") != std::string::npos);
+  CHECK(to_string(files.make_directory(path("f"))).contains("is not a directory"));
+  CHECK(to_string(files.make_directory(path("f") / "")).contains("is not a directory"));
+  CHECK(to_string(files.make_directory(path("f") / "g")).contains((path("f") / "g").string()));
+  CHECK(to_string(files.make_directory("/proc/none")).contains("/proc/none: cannot create"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a failed atomic write keeps the previous content") {
@@ -345,7 +345,7 @@ TEST_CASE("a disk reports its free space, and a full disk is distinguished from 
   std::span<const std::byte> part{bytes};
   auto failure = (*full)->write(0, {&part, 1});
   CHECK(is_disk_full(failure));
-  CHECK(caf::to_string(failure).find("No space left on device") != std::string::npos);
+  CHECK(caf::to_string(failure).contains("No space left on device"));
 }
 
 } // namespace synod::local_disk_test

@@ -97,9 +97,9 @@ TEST_CASE_FIXTURE(fixture, "peers come from the decided configuration, the local
 
 TEST_CASE_FIXTURE(fixture, "differences between the cluster file and the decided configuration are reported") {
   subject.learn(later());
-  CHECK(subject.contradiction(file).value().find("names node 'c', which is not in configuration 1") != std::string::npos);
+  CHECK(subject.contradiction(file).value().contains("names node 'c', which is not in configuration 1"));
   std::erase_if(file.nodes, [](auto& node) { return node.name == "c"; });
-  CHECK(subject.contradiction(file).value().find("has node 'd', which the cluster file does not name") != std::string::npos);
+  CHECK(subject.contradiction(file).value().contains("has node 'd', which the cluster file does not name"));
   file.nodes[0].address.port = 1;
   auto moved = subject.address_mismatches(file, 0);
   REQUIRE(moved.size() == 1);
@@ -161,7 +161,7 @@ TEST_CASE_FIXTURE(fixture, "a cluster file that changes the node's Paxos roles i
   CHECK_FALSE(subject.role_mismatch(file, id("a")));
   for (auto& node : file.nodes)
     node.roles = {"replica", "leader", "gateway"};
-  CHECK(subject.role_mismatch(file, id("a")).value().find("has no role acceptor in the cluster file") != std::string::npos);
+  CHECK(subject.role_mismatch(file, id("a")).value().contains("has no role acceptor in the cluster file"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a node stays removed after its last configuration has been dropped") {

@@ -44,7 +44,7 @@ TEST_CASE_FIXTURE(fixture, "all directories of a node become private, including 
   for (auto* name : {"data", "data/acceptor", "disk", "disk/state"})
     CHECK_MESSAGE(is_private(name), name);
   CHECK_FALSE(is_private("other"));
-  CHECK(logged.str().find("other users can no longer access") != std::string::npos);
+  CHECK(logged.str().contains("other users can no longer access"));
   logged.str("");
   make_private(top / "data", {"replica"}, log);
   CHECK(logged.str().empty());
@@ -54,10 +54,10 @@ TEST_CASE_FIXTURE(fixture, "the parent of the groups becomes private, but a shar
   create({"own", "own/0", "own/1", "own/lost+found", "shared", "shared/0", "shared/photos"});
   make_parent_private(top / "own/0", log);
   CHECK(is_private("own"));
-  CHECK(logged.str().find("can write") == std::string::npos);
+  CHECK(!logged.str().contains("can write"));
   make_parent_private(top / "shared/0", log);
   CHECK_FALSE(is_private("shared"));
-  CHECK(logged.str().find("other users can write into " + (top / "shared").string()) != std::string::npos);
+  CHECK(logged.str().contains("other users can write into " + (top / "shared").string()));
 }
 
 } // namespace synod::private_directories_test

@@ -36,14 +36,12 @@ TEST_CASE("the order of roles and of the nodes after the first in a cluster file
 }
 
 TEST_CASE("a difference is reported with the lines of both sides") {
-  CHECK(difference_by([](cluster& config) { config.nodes.pop_back(); }).find(" | (not set)") != std::string::npos);
-  CHECK(difference_by([](cluster& config) { std::swap(config.nodes[0], config.nodes[1]); }).find("the first node is b")
-        != std::string::npos);
-  CHECK(difference_by([](cluster& config) { config.nodes[0].roles = {"replica", "gateway"}; }).find("node a has role acceptor")
-        != std::string::npos);
-  CHECK(difference_by([](cluster& config) { config.role_options["replica"].set("window", int64_t{7}); }).find("WINDOW 7")
-        != std::string::npos);
-  CHECK(difference_by([](cluster& config) { config.state_machine = "bank"; }).find("state machine bank") != std::string::npos);
+  CHECK(difference_by([](cluster& config) { config.nodes.pop_back(); }).contains(" | (not set)"));
+  CHECK(difference_by([](cluster& config) { std::swap(config.nodes[0], config.nodes[1]); }).contains("the first node is b"));
+  CHECK(
+    difference_by([](cluster& config) { config.nodes[0].roles = {"replica", "gateway"}; }).contains("node a has role acceptor"));
+  CHECK(difference_by([](cluster& config) { config.role_options["replica"].set("window", int64_t{7}); }).contains("WINDOW 7"));
+  CHECK(difference_by([](cluster& config) { config.state_machine = "bank"; }).contains("state machine bank"));
 }
 
 TEST_CASE("lease settings cannot change, and are omitted if leases are off") {
@@ -54,8 +52,8 @@ TEST_CASE("lease settings cannot change, and are omitted if leases are off") {
     return shared_settings_of(x);
   };
   auto none = shared_settings_of(three());
-  CHECK(none.find("lease ") == std::string::npos);
-  CHECK(with("lease-clock-drift", 10'000).find("lease 500 ms, clocks 10000 millionths wrong") != std::string::npos);
+  CHECK(!none.contains("lease "));
+  CHECK(with("lease-clock-drift", 10'000).contains("lease 500 ms, clocks 10000 millionths wrong"));
   CHECK(disagreement(none, with("lease", 500)));
   CHECK(disagreement(with("lease", 500), none));
   CHECK(disagreement(with("lease", 500), with("lease", 600)));

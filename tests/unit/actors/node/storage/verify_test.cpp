@@ -83,9 +83,9 @@ TEST_CASE_FIXTURE(fixture, "verify reports each part of an intact directory and 
   auto before = names();
   CHECK(verify());
   CHECK(problems.empty());
-  CHECK(all.find("identity: belongs to node 'a' (id 1) of cluster 'test'") != std::string::npos);
-  CHECK(all.find("incarnation: started 1 times") != std::string::npos);
-  CHECK(all.find("acceptor: segments 1 to 1 are intact, up to record 21") != std::string::npos);
+  CHECK(all.contains("identity: belongs to node 'a' (id 1) of cluster 'test'"));
+  CHECK(all.contains("incarnation: started 1 times"));
+  CHECK(all.contains("acceptor: segments 1 to 1 are intact, up to record 21"));
   CHECK(names() == before);
 }
 
@@ -114,45 +114,45 @@ TEST_CASE_FIXTURE(fixture, "verify reports every damaged part, with file and off
     flip(path / "incarnation", static_cast<std::streamoff>(copy + 20));
   CHECK_FALSE(verify());
   REQUIRE(problems.size() == 2);
-  CHECK(problems[0].find("incarnation") != std::string::npos);
-  CHECK(problems[1].find("000000000001.log: offset ") != std::string::npos);
-  CHECK(problems[1].find("is damaged") != std::string::npos);
+  CHECK(problems[0].contains("incarnation"));
+  CHECK(problems[1].contains("000000000001.log: offset "));
+  CHECK(problems[1].contains("is damaged"));
 }
 
 TEST_CASE_FIXTURE(fixture, "verify reports damaged configurations") {
   std::ofstream{path / "configurations"} << std::string(64, 'x');
   CHECK_FALSE(verify());
-  CHECK(all.find("configurations: is damaged") != std::string::npos);
+  CHECK(all.contains("configurations: is damaged"));
 }
 
 TEST_CASE_FIXTURE(fixture, "verify reports an unfinished write, but not as damage") {
   auto log = path / "acceptor" / "000000000001.log";
   flip(log, static_cast<std::streamoff>(last_offset + 50));
   CHECK(verify());
-  CHECK(all.find("cut an unfinished write") != std::string::npos);
-  CHECK(all.find("may have been acknowledged") != std::string::npos);
+  CHECK(all.contains("cut an unfinished write"));
+  CHECK(all.contains("may have been acknowledged"));
 }
 
 TEST_CASE_FIXTURE(fixture, "verify reports missing parts") {
   SUBCASE("a role's directory") {
     fs::remove_all(path / "acceptor");
     CHECK_FALSE(verify());
-    CHECK(problems.at(0).find("is incomplete: missing acceptor") != std::string::npos);
+    CHECK(problems.at(0).contains("is incomplete: missing acceptor"));
   }
   SUBCASE("the last segment") {
     fs::remove(path / "acceptor" / "000000000002.log");
     CHECK_FALSE(verify());
-    CHECK(problems.at(0).find("is missing, although the log extends to segment 2") != std::string::npos);
+    CHECK(problems.at(0).contains("is missing, although the log extends to segment 2"));
   }
   SUBCASE("identity") {
     fs::remove(path / "identity");
     CHECK_FALSE(verify());
-    CHECK(problems.at(0).find("identity") != std::string::npos);
+    CHECK(problems.at(0).contains("identity"));
   }
   SUBCASE("the whole directory") {
     fs::remove_all(path);
     CHECK_FALSE(verify());
-    CHECK(problems.at(0).find("is not a directory") != std::string::npos);
+    CHECK(problems.at(0).contains("is not a directory"));
     CHECK_FALSE(fs::exists(path));
   }
 }
@@ -161,7 +161,7 @@ TEST_CASE_FIXTURE(fixture, "verify refuses a directory that is in use") {
   directory_lock lock;
   REQUIRE(!lock.acquire(path));
   CHECK_FALSE(verify());
-  CHECK(problems.at(0).find("another process uses this data directory") != std::string::npos);
+  CHECK(problems.at(0).contains("another process uses this data directory"));
 }
 
 } // namespace synod::verify_test

@@ -35,7 +35,7 @@ TEST_CASE("replicas with different causes agree on one error") {
   for (int round = 0; round < 3; ++round)
     exchange({&a, &b, &c});
   auto failures = b.abstentions().failures_in(risky.slot);
-  CHECK(failures.error_of(risky).find("out of memory") != std::string::npos);
+  CHECK(failures.error_of(risky).contains("out of memory"));
   for (auto* each : {&a, &c}) {
     each->on_report(*b.report_past(risky.slot + 1, failures));
     CHECK(each->judge(batch, start) == action::perform);

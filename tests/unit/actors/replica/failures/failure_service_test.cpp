@@ -323,8 +323,7 @@ TEST_CASE_FIXTURE(fixture, "the status notices that the page is deleted") {
     builder<schema::RoleStatus> status;
     service->describe(entries, facts.getRoot<schema::ReplicaFacts>());
     entries.write("replica", status.getRoot<schema::RoleStatus>());
-    CHECK((std::string_view{status->toString().flatten().cStr()}.find("its file was deleted") != std::string::npos)
-          == is_deleted);
+    CHECK((std::string_view{status->toString().flatten().cStr()}.contains("its file was deleted")) == is_deleted);
     pages.clear();
   }
 }

@@ -123,7 +123,7 @@ TEST_CASE_FIXTURE(fixture, "a flipped bit at any position is reported with file 
   for (size_t offset = 0; offset < bytes; ++offset) {
     overwrite(offset, whole[offset] ^ std::byte{4});
     INFO("offset ", offset);
-    CHECK(problem().find("00000000000000000007.snapshot: offset ") != std::string::npos);
+    CHECK(problem().contains("00000000000000000007.snapshot: offset "));
     overwrite(offset, whole[offset]);
   }
   CHECK(problem().empty());
@@ -135,12 +135,12 @@ TEST_CASE_FIXTURE(fixture, "a truncated snapshot and one with trailing bytes are
   auto whole = content();
   for (size_t size = 8; size < bytes; size += 8) {
     write(std::span{whole}.first(size));
-    CHECK(problem().find("damaged") != std::string::npos);
+    CHECK(problem().contains("damaged"));
   }
   auto longer = whole;
   longer.resize(bytes + 8);
   write(longer);
-  CHECK(problem().find("damaged") != std::string::npos);
+  CHECK(problem().contains("damaged"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a snapshot that lacks whole records is reported as damaged") {
@@ -155,7 +155,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that lacks whole records is reported as d
       REQUIRE(!file.append(parts));
     }
   REQUIRE(!file.finish());
-  CHECK(problem().find("a record is missing or invalid") != std::string::npos);
+  CHECK(problem().contains("a record is missing or invalid"));
 }
 
 TEST_CASE_FIXTURE(fixture, "records from another snapshot are reported as damage") {
@@ -174,17 +174,16 @@ TEST_CASE_FIXTURE(fixture, "records from another snapshot are reported as damage
   REQUIRE(mixed.size() == whole.size());
   std::copy(whole.begin(), whole.begin() + 200, mixed.begin());
   write(mixed);
-  CHECK(problem().find("damaged") != std::string::npos);
+  CHECK(problem().contains("damaged"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a snapshot of another cluster or state machine is refused with both names, and is not damaged") {
   write();
   origin.cluster = "other";
   CHECK(problem(caf::sec::runtime_error)
-          .find("belongs to cluster 'test' with state machine 'key-value', expected 'other' with 'key-value'")
-        != std::string::npos);
+          .contains("belongs to cluster 'test' with state machine 'key-value', expected 'other' with 'key-value'"));
   origin = {"test", "bank"};
-  CHECK(problem(caf::sec::runtime_error).find("expected 'test' with 'bank'") != std::string::npos);
+  CHECK(problem(caf::sec::runtime_error).contains("expected 'test' with 'bank'"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a state machine must read all its chunks, but need not read past the last one") {

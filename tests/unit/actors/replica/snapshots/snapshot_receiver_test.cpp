@@ -246,7 +246,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged snapshot is discarded, and the next replic
   there.damage(available.path_of(*available.latest()), 40'000, simulation::simulated_disk::harm::flipped_bit);
   CHECK(fetch() == snapshot_receiver::outcome::complete);
   CHECK(verify() == snapshot_receiver::outcome::failed);
-  CHECK(subject.problem().find("damaged") != std::string::npos);
+  CHECK(subject.problem().contains("damaged"));
   auto discard = subject.discard();
   REQUIRE(discard);
   REQUIRE(!discard->run());
@@ -272,7 +272,7 @@ TEST_CASE_FIXTURE(fixture, "an intact snapshot is refused if its first chunk ann
   REQUIRE(take(mislabelled.finish()) == snapshot_receiver::outcome::needs_more);
   REQUIRE(fetch() == snapshot_receiver::outcome::complete);
   CHECK(verify() == snapshot_receiver::outcome::failed);
-  CHECK(subject.problem().find("is not the requested snapshot") != std::string::npos);
+  CHECK(subject.problem().contains("is not the requested snapshot"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a cancelled download leaves no file") {

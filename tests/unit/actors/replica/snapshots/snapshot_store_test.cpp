@@ -158,7 +158,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged snapshot is skipped at the start, and remo
   damage(9);
   begin();
   REQUIRE(subject->damaged() == 1);
-  CHECK(logged.find(name_of(9)) != std::string::npos);
+  CHECK(logged.contains(name_of(9)));
   CHECK(state->slot_out == 5);
   CHECK(get("k") == "1");
   CHECK(subject->durable_below() == 1);
@@ -178,7 +178,7 @@ TEST_CASE_FIXTURE(fixture, "the only replica does not start without a usable sna
   damage(5);
   is_alone = true;
   begin();
-  CHECK(text_of(failure).find("there is no other replica") != std::string::npos);
+  CHECK(text_of(failure).contains("there is no other replica"));
   CHECK(names() == std::vector<std::string>{name_of(5)});
 }
 
@@ -210,7 +210,7 @@ TEST_CASE_FIXTURE(fixture, "a snapshot that cannot be written is aborted, report
   begin_at(9);
   on.behaviour().error_per_million = 1'000'000;
   CHECK(work());
-  CHECK(text_of(failure).find("cannot write a snapshot: ") != std::string::npos);
+  CHECK(text_of(failure).contains("cannot write a snapshot: "));
   CHECK_FALSE(subject->taking());
   CHECK_FALSE(subject->due(1, now));
   on.behaviour().error_per_million = 0;
@@ -271,7 +271,7 @@ TEST_CASE_FIXTURE(fixture, "a copy of a snapshot under another name does not cou
     REQUIRE(!write_atomically(*files, "/s/" + name, std::span<const std::byte>{content}));
   begin();
   CHECK((state->slot_out == 9 && subject->durable_below() == 1));
-  CHECK(logged.find("has slot_out 9, expected the number in its name") != std::string::npos);
+  CHECK(logged.contains("has slot_out 9, expected the number in its name"));
   take(20);
   CHECK(names() == std::vector<std::string>{name_of(9), name_of(20), "9.snapshot"});
 }

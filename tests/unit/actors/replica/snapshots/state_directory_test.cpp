@@ -103,7 +103,7 @@ TEST_CASE_FIXTURE(fixture, "a damaged database is replaced once, and never if it
 TEST_CASE_FIXTURE(fixture, "the database of another cluster with the same name is refused, and stays") {
   commit(10);
   origin.cluster_id = 12;
-  CHECK(start().find("belongs to cluster 'test' with id 000000000000000b") != std::string::npos);
+  CHECK(start().contains("belongs to cluster 'test' with id 000000000000000b"));
   origin.cluster_id = 11;
   CHECK(start() == "10");
 }

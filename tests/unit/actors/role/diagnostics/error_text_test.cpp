@@ -40,7 +40,7 @@ TEST_CASE("the text of an exception is its message") {
 TEST_CASE("the error for a failed thread creation names the limits to check") {
   auto text = text_of_thrown(std::system_error{EAGAIN, std::generic_category()});
   CHECK(text.starts_with("cannot create a thread: Resource temporarily unavailable"));
-  CHECK(text.find("ulimit -u") != std::string::npos);
+  CHECK(text.contains("ulimit -u"));
   CHECK(text_of_thrown(std::system_error{ENOENT, std::generic_category()}) == "No such file or directory");
 }
 

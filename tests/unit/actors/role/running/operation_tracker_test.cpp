@@ -68,7 +68,7 @@ TEST_CASE("a replay has no limits, and does not lower the frontier") {
   replaying.subject.begin(risky);
   CHECK(replaying.subject.running()->time_limit == 0ms);
   CHECK(replaying.subject.frontier() == operation_id{9});
-  CHECK(replaying.subject.advice_while_running().find("--fail-slot=5") != std::string::npos);
+  CHECK(replaying.subject.advice_while_running().contains("--fail-slot=5"));
   CHECK(replaying.end(interruption_cause::CRASH).frontier == operation_id{9});
 }
 

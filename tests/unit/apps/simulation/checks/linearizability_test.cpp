@@ -188,8 +188,8 @@ TEST_CASE("a transaction is atomic and aborts if a watched key has changed") {
 TEST_CASE("the explanation of a violation names the conflicting operations") {
   auto found = check_linearizable(history_of({{1, 2, "SET r v", "OK"}, {3, 4, "GET r", "nil"}}));
   REQUIRE(found.what == verdict::kind::broken);
-  CHECK(found.explanation.find("client 0 at 1.000 ms: SET r v -> OK at 2.000 ms") != std::string::npos);
-  CHECK(found.explanation.find("client 1 at 3.000 ms: GET r -> nil at 4.000 ms") != std::string::npos);
+  CHECK(found.explanation.contains("client 0 at 1.000 ms: SET r v -> OK at 2.000 ms"));
+  CHECK(found.explanation.contains("client 1 at 3.000 ms: GET r -> nil at 4.000 ms"));
 }
 
 TEST_CASE("the search gives up at its step limit") {

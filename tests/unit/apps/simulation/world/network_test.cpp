@@ -102,7 +102,7 @@ TEST_CASE("a message with an unregistered type fails the simulation") {
   counts seen{.sends_unregistered = true};
   auto broken = run_employers(1, seen).broken;
   REQUIRE(broken);
-  CHECK(broken->text.find("unregistered cannot be sent") != std::string::npos);
+  CHECK(broken->text.contains("unregistered cannot be sent"));
 }
 
 } // namespace synod::network_test

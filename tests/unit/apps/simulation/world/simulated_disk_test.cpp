@@ -27,7 +27,7 @@ struct disk_owner {
     if (!disk.plugged())
       return false; // The process died while opening the log.
     if (!opened.log) {
-      CHECK_MESSAGE(text_of(opened.failure).find("(simulated)") != std::string::npos, text_of(opened.failure));
+      CHECK_MESSAGE(text_of(opened.failure).contains("(simulated)"), text_of(opened.failure));
       return false;
     }
     auto& found = opened.found;
@@ -320,7 +320,7 @@ TEST_CASE("on a full disk, files cannot grow but can be overwritten") {
   REQUIRE(!write_atomically(*files, "/d/two", part));
   auto failure = write_atomically(*files, "/d/three", part);
   CHECK(is_disk_full(failure));
-  CHECK(caf::to_string(failure).find("No space left on device (simulated)") != std::string::npos);
+  CHECK(caf::to_string(failure).contains("No space left on device (simulated)"));
   CHECK(*files->free_bytes("/d") == 500); // The partial file was removed.
   auto file = files->open("/d/two");
   REQUIRE(file);

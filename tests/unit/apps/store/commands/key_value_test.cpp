@@ -286,8 +286,8 @@ TEST_CASE_FIXTURE(fixture, "INFO reports memory and keys") {
   r("SET c 3 PX 700");
   CHECK(r("INFO keyspace") == "$# Keyspace\r\ndb0:keys=3,expires=2,avg_ttl=600\r\n");
   auto memory = r("INFO MEMORY");
-  CHECK(memory.find("used_memory:" + std::to_string(subject.bytes()) + "\r\n") != std::string::npos);
-  CHECK(memory.find("maxmemory_human:1.00M\r\n") != std::string::npos);
+  CHECK(memory.contains("used_memory:" + std::to_string(subject.bytes()) + "\r\n"));
+  CHECK(memory.contains("maxmemory_human:1.00M\r\n"));
   CHECK(r("INFO") == memory + "\r\n" + r("INFO Keyspace").substr(1));
   CHECK(r("INFO server") == "$");
 }

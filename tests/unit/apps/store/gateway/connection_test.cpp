@@ -186,7 +186,7 @@ TEST_CASE_FIXTURE(fixture, "an HTTP request closes the connection and performs n
     CHECK(fresh.say(std::string{first} + "\r\nSET a 1").empty());
     CHECK(fresh.subject.finished());
     CHECK(fresh.services_.all.empty());
-    CHECK(fresh.services_.warned.find("HTTP") != std::string::npos);
+    CHECK(fresh.services_.warned.contains("HTTP"));
   }
 }
 

@@ -112,7 +112,7 @@ TEST_CASE_FIXTURE(fixture, "an EXEC that is given up ends its transaction") {
   say("WATCH k");
   report_list(0, {7});
   say("MULTI");
-  CHECK(say("SET a 1").find("QUEUED") != std::string::npos);
+  CHECK(say("SET a 1").contains("QUEUED"));
   services_.full = true;
   CHECK(say("EXEC").empty());
   REQUIRE(subject.waits_for_session());

@@ -89,7 +89,7 @@ TEST_CASE("the error for an unknown command quotes at most 128 bytes of its name
 
 TEST_CASE("a command of the state machine that a local command hides is reported") {
   std::vector<command_spec> all{{"info", -1, command_spec::read}, {"echo", 2, command_spec::read}};
-  CHECK(text_of(shadowed_command({all})).find("command 'echo'") != std::string::npos);
+  CHECK(text_of(shadowed_command({all})).contains("command 'echo'"));
   all.pop_back();
   CHECK_FALSE(shadowed_command({all}));
   all = {{"info", 2, command_spec::read}};

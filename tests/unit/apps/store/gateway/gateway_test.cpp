@@ -60,7 +60,7 @@ TEST_CASE_FIXTURE(fixture, "the gateway switches to another replica when its rep
   in.run();
   clients->turn_end();
   CHECK(clients->take(5).substr(0, 8) == "-UNKNOWN");
-  CHECK(environment_->logged().find("the connection to the replica was lost") != std::string::npos);
+  CHECK(environment_->logged().contains("the connection to the replica was lost"));
   open(local_replica, 77);
   receive(5, "SET a 1\r\n");
   CHECK(local_replica->has<message<schema::Request>>());
@@ -105,7 +105,7 @@ TEST_CASE_FIXTURE(fixture, "the gateway leaves a lagging replica and sends the w
   CHECK_FALSE(remote_replica->has<message<schema::Request>>());
   in.pass(std::chrono::milliseconds{100});
   report_lag(local_replica);
-  CHECK(environment_->logged().find("the replica is lagging") != std::string::npos);
+  CHECK(environment_->logged().contains("the replica is lagging"));
   CHECK(remote_replica->has<message<schema::Query>>());
   report_lag(remote_replica);
   CHECK(environment_->reported("ignored lag report: the last switch is too recent"));
@@ -133,7 +133,7 @@ TEST_CASE_FIXTURE(fixture, "the gateway keeps a replica that answers some comman
   }
   in.pass(std::chrono::seconds{3});
   clients->turn_end();
-  CHECK(clients->take(5).find("-UNKNOWN no majority") != std::string::npos);
+  CHECK(clients->take(5).contains("-UNKNOWN no majority"));
   CHECK_FALSE(remote_replica->has<message<schema::Request>>());
   receive(5, "SET a 3\r\n");
   CHECK(local_replica->has<message<schema::Request>>());
@@ -246,8 +246,8 @@ TEST_CASE_FIXTURE(fixture, "CLIENT KILL disconnects another client of the same g
   CHECK(clients->closed == std::set<uint64_t>{6});
   receive(5, "CLIENT LIST\r\n");
   auto listed = clients->take(5);
-  CHECK(listed.find("id=5 ") != std::string::npos);
-  CHECK(listed.find("id=6 ") == std::string::npos);
+  CHECK(listed.contains("id=5 "));
+  CHECK(!listed.contains("id=6 "));
 }
 
 TEST_CASE_FIXTURE(fixture, "reads continue after a write has timed out") {
@@ -330,7 +330,7 @@ TEST_CASE_FIXTURE(fixture, "commands that wait too long for a full session fail 
   auto replies = clients->take(6);
   CHECK(std::count(replies.begin(), replies.end(), '\n') == 3);
   CHECK(replies.find("-TRYAGAIN") == 0);
-  CHECK(replies.find("+PONG") != std::string::npos);
+  CHECK(replies.contains("+PONG"));
   receive(6, "PING\r\n");
   CHECK(clients->take(6) == "+PONG\r\n");
 }
@@ -427,7 +427,7 @@ TEST_CASE_FIXTURE(fixture, "a gateway that stops waits for a slow client, and ig
   REQUIRE_FALSE(clients->stopped);
   respond(local_replica, 77, 1, "late");
   in.pass(gateway::linger_time);
-  CHECK(clients->take(5).find("late") == std::string::npos);
+  CHECK(!clients->take(5).contains("late"));
   CHECK(clients->stopped);
 }
 

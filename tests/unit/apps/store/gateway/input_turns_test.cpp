@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(fixture, "unfinished commands, queued transactions and watched
   add_clients(34, input);
   pass_ticks(70);
   CHECK(inputs.size() == 15);
-  CHECK(services.warned.find("largest unfinished command or transaction because unread-limit") != std::string::npos);
+  CHECK(services.warned.contains("largest unfinished command or transaction because unread-limit"));
 
   auto before = services.all.size();
   auto ordinary = set_command(megabyte / 2);

@@ -34,9 +34,9 @@ TEST_CASE_FIXTURE(fixture, "a client reads its id, and sets its name and its lib
   CHECK(say("CLIENT SETINFO x y") == "-ERR Unrecognized option 'x'\r\n");
   services_.connections = {&subject};
   auto info = say("CLIENT INFO");
-  CHECK(info.find("id=9 addr=127.0.0.1:1 ") != std::string::npos);
-  CHECK(info.find(" name=me ") != std::string::npos);
-  CHECK(info.find(" lib-name=redis-py lib-ver=5.0\n") != std::string::npos);
+  CHECK(info.contains("id=9 addr=127.0.0.1:1 "));
+  CHECK(info.contains(" name=me "));
+  CHECK(info.contains(" lib-name=redis-py lib-ver=5.0\n"));
 }
 
 TEST_CASE("the texts that a client sets about itself are at most 1024 bytes long") {
@@ -56,8 +56,8 @@ TEST_CASE_FIXTURE(fixture_of_two, "CLIENT LIST describes all clients of the node
   say_other("MULTI");
   auto all = say("CLIENT LIST");
   CHECK(all.find("id=4 addr=127.0.0.1:3 laddr=127.0.0.1:2 ") < all.find("id=9 "));
-  CHECK(all.find(" age=40 idle=10 flags=x ") != std::string::npos);
-  CHECK(all.find(" cmd=client|list ") != std::string::npos);
+  CHECK(all.contains(" age=40 idle=10 flags=x "));
+  CHECK(all.contains(" cmd=client|list "));
 }
 
 TEST_CASE_FIXTURE(fixture_of_two, "CLIENT KILL disconnects the clients that match all options, and the caller only on request") {
@@ -77,8 +77,8 @@ TEST_CASE_FIXTURE(fixture_of_two, "CLIENT KILL disconnects the clients that matc
 
 TEST_CASE_FIXTURE(fixture_of_two, "CLIENT LIST selects clients by type or by ids") {
   CHECK(say("CLIENT LIST TYPE Normal") == say("CLIENT LIST ID 9 4 77"));
-  CHECK(say("CLIENT LIST ID 4").find("id=4 ") != std::string::npos);
-  CHECK(say("CLIENT LIST ID 4").find("id=9 ") == std::string::npos);
+  CHECK(say("CLIENT LIST ID 4").contains("id=4 "));
+  CHECK(!say("CLIENT LIST ID 4").contains("id=9 "));
   CHECK(say("CLIENT LIST TYPE pubsub") == "$0\r\n\r\n");
   CHECK(say("CLIENT LIST TYPE replica") == "$0\r\n\r\n");
   CHECK(say("CLIENT LIST TYPE x") == "-ERR Unknown client type 'x'\r\n");
@@ -120,7 +120,7 @@ TEST_CASE_FIXTURE(fixture, "COMMAND describes all commands in the form of Redis 
   CHECK(all.starts_with("*" + count));
   CHECK(all == say("COMMAND INFO"));
   for (auto& each : {get, mset, ping})
-    CHECK(all.find(each) != std::string::npos);
+    CHECK(all.contains(each));
   CHECK(say("COMMAND INFO mset nope get") == "*3\r\n" + mset + "$-1\r\n" + get);
 }
 

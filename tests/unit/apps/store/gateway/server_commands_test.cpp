@@ -97,7 +97,7 @@ TEST_CASE_FIXTURE(fixture, "SLOWLOG has the commands that took at least the thre
   CHECK(say("SLOWLOG LEN") == ":2\r\n");
   CHECK(say("SLOWLOG GET 1")
         == "*1\r\n*6\r\n:1\r\n:1\r\n:10000\r\n*2\r\n$3\r\nDEL\r\n$5\r\nother\r\n$11\r\n127.0.0.1:1\r\n$0\r\n\r\n");
-  CHECK(say("SLOWLOG GET -1").find("\r\n" + std::string(128, 'x') + "... (2 more bytes)\r\n") != std::string::npos);
+  CHECK(say("SLOWLOG GET -1").contains("\r\n" + std::string(128, 'x') + "... (2 more bytes)\r\n"));
   CHECK(say("SLOWLOG RESET\r\nSLOWLOG GET") == "+OK\r\n*0\r\n");
 }
 

@@ -98,7 +98,7 @@ TEST_CASE("a command above the limit is skipped, and the next command is parsed"
   for (size_t chunk_bytes : {size_t{1}, size_t{100}, bytes.size()}) {
     auto found = parse(bytes, chunk_bytes);
     REQUIRE(found.size() == 2);
-    CHECK(found[0][1].find("larger than the limit of 1000 bytes") != std::string::npos);
+    CHECK(found[0][1].contains("larger than the limit of 1000 bytes"));
     CHECK(found[1] == command{"PING"});
   }
 }
@@ -109,7 +109,7 @@ TEST_CASE("a command with very many arguments is too large, but no protocol erro
     bytes += "$1\r\nx\r\n";
   auto found = parse(bytes + array({"PING"}));
   REQUIRE(found.size() == 2);
-  CHECK(found[0][1].find("larger than the limit") != std::string::npos);
+  CHECK(found[0][1].contains("larger than the limit"));
   CHECK(found[1] == command{"PING"});
 }
 

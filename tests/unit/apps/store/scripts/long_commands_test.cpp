@@ -64,7 +64,7 @@ TEST_CASE_FIXTURE(fixture, "a long command has the budget of a script") {
 
 TEST_CASE_FIXTURE(fixture, "a command that is refused before its work causes no restriction") {
   run({"SADD", "one", "member"});
-  CHECK(eval("return redis.call('srandmember', 'one', -1e8)").find("exceeds the work limit") != std::string::npos);
+  CHECK(eval("return redis.call('srandmember', 'one', -1e8)").contains("exceeds the work limit"));
   CHECK_FALSE(subject.busy_until());
 }
 
@@ -136,13 +136,13 @@ TEST_CASE_FIXTURE(fixture, "a problem names a script or command that has used ha
   CHECK(problems() == "");
   CHECK(eval(steps(30)) == "nil");
   CHECK(problems().starts_with("script " + redis::sha1_of(steps(30)) + " has recently used 6"));
-  CHECK(problems().find("synod-script-limit") != std::string::npos);
+  CHECK(problems().contains("synod-script-limit"));
   run({"config|set", "synod-script-memory", "1500kb"});
-  CHECK(problems().find("synod-script-limit") != std::string::npos); // The other limit does not help that script.
+  CHECK(problems().contains("synod-script-limit")); // The other limit does not help that script.
   run({"config|set", "synod-script-limit", "100000000"});
   CHECK(problems() == "");
   CHECK(eval("local s = ('x'):rep(1e5) for i = 1, 7 do local t = s .. i end") == "nil");
-  CHECK(problems().find("synod-script-memory") != std::string::npos);
+  CHECK(problems().contains("synod-script-memory"));
   run(union_of(150));
   at(5'000'000);
   CHECK(problems().starts_with("command sunionstore"));

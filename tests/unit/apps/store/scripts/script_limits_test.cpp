@@ -122,7 +122,7 @@ TEST_CASE_FIXTURE(scripts_fixture, "the scripts of a transaction share one limit
     CHECK(run({"EVALSHA", sha, "0", "1"}) == ":1");
   CHECK(run({"EVALSHA", sha, "0", "800000"}) == ":1");
   run({"EVALSHA", sha, "0", "800000"});
-  CHECK(subject.end_transaction().value().find("work limit") != std::string::npos);
+  CHECK(subject.end_transaction().value().contains("work limit"));
   at(subject.busy_until().value());
   CHECK(run({"EVALSHA", sha, "0", "800000"}) == ":1");
 }
@@ -162,13 +162,13 @@ TEST_CASE_FIXTURE(scripts_fixture, "the buffers of library functions and of repl
   // Each call fails after it has filled its buffer, or returns little. So the heap alone would stay below the limit.
   for (auto* call : {"pcall(struct.pack, ('s'):rep(#t + 1), unpack(t))", "redis.call('mget', unpack(keys))"}) {
     CHECK_MESSAGE(eval_alone(with(60) + call) == "nil", call);
-    CHECK_MESSAGE(eval_alone(with(90) + call).find("raise synod-script-memory") != std::string::npos, call);
-    CHECK_MESSAGE(eval_alone(with(60) + call + " s:rep(15)").find("raise synod-script-memory") != std::string::npos, call);
+    CHECK_MESSAGE(eval_alone(with(90) + call).contains("raise synod-script-memory"), call);
+    CHECK_MESSAGE(eval_alone(with(60) + call + " s:rep(15)").contains("raise synod-script-memory"), call);
   }
-  CHECK(eval_alone(with(7000) + "cmsgpack.pack(t)").find("raise synod-script-memory") != std::string::npos);
+  CHECK(eval_alone(with(7000) + "cmsgpack.pack(t)").contains("raise synod-script-memory"));
   CHECK(subject.bounds().script_work - subject.budget().left() < 40'000'000); // The script has stopped after 8 MiB.
   subject.bounds() = {};
-  CHECK(eval(with(7000) + "pcall(struct.pack, ('s'):rep(#t + 1), unpack(t))").find("limit of 128 MiB") != std::string::npos);
+  CHECK(eval(with(7000) + "pcall(struct.pack, ('s'):rep(#t + 1), unpack(t))").contains("limit of 128 MiB"));
 }
 
 TEST_CASE_FIXTURE(scripts_fixture,

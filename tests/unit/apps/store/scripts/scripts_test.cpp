@@ -237,6 +237,6 @@ TEST_CASE_FIXTURE(scripts_fixture, "a script that has reached the memory limit a
   at(2000);
   run({"config|set", "synod-script-memory", "16mb"});
   auto* script = "for i = 1, 5e6 do end local t = {} while true do t[#t + 1] = ('x'):rep(1e5) .. #t end";
-  CHECK(eval(script).find("memory limit") != std::string::npos);
+  CHECK(eval(script).contains("memory limit"));
   CHECK(eval(script).starts_with("-TRYAGAIN"));
 }

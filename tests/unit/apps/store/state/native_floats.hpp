@@ -29,7 +29,7 @@ inline std::string format_float(long double number) {
   char buffer[float_bytes];
   auto size = std::snprintf(buffer, sizeof buffer, "%.17Lf", number);
   std::string text{buffer, static_cast<size_t>(size)};
-  if (text.find('.') != std::string::npos) {
+  if (text.contains('.')) {
     text.erase(text.find_last_not_of('0') + 1);
     if (text.ends_with('.'))
       text.pop_back();

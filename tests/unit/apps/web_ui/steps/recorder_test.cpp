@@ -44,7 +44,7 @@ TEST_CASE("a check that fails after the end of the recording is still recorded")
   start(recorder);
   recorder.stop();
   recorder.fail("restore: a write is lost");
-  CHECK(recorder.to_json("t").find("a write is lost") != std::string::npos);
+  CHECK(recorder.to_json("t").contains("a write is lost"));
 }
 
 TEST_CASE("a viewer continues where it was, or gets the state at the start if those frames are gone") {
@@ -56,7 +56,7 @@ TEST_CASE("a viewer continues where it was, or gets the state at the start if th
     R"("before":null,"frames":[{"kind":"fault","n":3,"t":0,"text":"two"}],"next":3,"end":4})"));
   CHECK(recorder.to_json("t", 4).ends_with(R"("before":null,"frames":[],"next":4,"end":4})"));
   for (uint64_t lost : {0, 5})
-    CHECK(recorder.to_json("t", lost).find(R"("before":{},"frames":[{"kind":"fault","n":2,)") != std::string::npos);
+    CHECK(recorder.to_json("t", lost).contains(R"("before":{},"frames":[{"kind":"fault","n":2,)"));
 }
 
 TEST_CASE("a recorder with windows pauses when its allowance is used, and records the gap") {
@@ -83,7 +83,7 @@ TEST_CASE("a recorder with windows pauses when its allowance is used, and record
   now += std::chrono::milliseconds{100};
   recorder.on_tick();
   CHECK(recorded_after(100, caf::atom("request")) == 40 + 1 + 10);
-  CHECK(recorder.to_json("t").find(R"("kind":"gap","length":1000000)") != std::string::npos);
+  CHECK(recorder.to_json("t").contains(R"("kind":"gap","length":1000000)"));
 }
 
 TEST_CASE("texts name ballots as frames do") {
