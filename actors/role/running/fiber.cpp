@@ -32,6 +32,10 @@ public:
     auto stack = allocator.allocate();
     bottom_ = static_cast<char*>(stack.sp) - stack.size;
     bytes_ = stack.size;
+    // Boost enters the second stack and returns. Unless the address sanitizer is told, it puts the variables of that entry among
+    // the frames of this thread, which may end before the fiber.
+    void* frames = nullptr;
+    before_switch(&frames);
     other_ = {std::allocator_arg,
               {stack.sp, stack.size, stack},
               decltype(allocator){allocator},
@@ -46,6 +50,9 @@ public:
                 before_switch(nullptr);
                 return std::move(other_);
               }};
+    after_switch(frames);
+    before_switch(&frames);
+    after_switch(frames);
   }
   ~contexts() {
     is_ending_ = true;
