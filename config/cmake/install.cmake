@@ -97,7 +97,7 @@ library for other state machines.")
   set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd) # groupadd, useradd
   # Packages for building programs with the library, except the toolchain, and a command-line client.
-  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "libabsl-dev, libboost-context-dev, libc6-dev, libcaf-dev, libcapnp-dev, libhiredis-dev, libmpfr-dev, libspdlog-dev, libsqlite3-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
+  set(CPACK_DEBIAN_PACKAGE_SUGGESTS "binutils, libabsl-dev, libboost-context-dev, libc6-dev, libcaf-dev, libcapnp-dev, libhiredis-dev, libmpfr-dev, libspdlog-dev, libsqlite3-dev, libssl-dev, libtomlplusplus-dev, liburing-dev, libuv1-dev, libxxhash-dev, make, pkg-config, redis-tools")
   set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA
     ${PROJECT_SOURCE_DIR}/config/debian/postinst ${PROJECT_SOURCE_DIR}/config/debian/prerm ${PROJECT_SOURCE_DIR}/config/debian/postrm)
   set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
