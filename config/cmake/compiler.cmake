@@ -8,3 +8,11 @@ block()
       "${CMAKE_CXX_COMPILER_VERSION}. Synod's config/scripts/install-toolchain installs GCC 16. Then remove the build directory.")
   endif()
 endblock()
+
+include(CheckSourceCompiles)
+check_source_compiles(CXX "#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 16);\nint main() {}" SYNOD_HAS_CURRENT_LIBRARY)
+if(NOT SYNOD_HAS_CURRENT_LIBRARY)
+  unset(SYNOD_HAS_CURRENT_LIBRARY CACHE) # The next run checks again.
+  message(FATAL_ERROR "Synod needs the C++ library of GCC 16, but ${CMAKE_CXX_COMPILER} uses another one. "
+    "Clang selects it with the option --gcc-install-dir=DIRECTORY, where DIRECTORY contains GCC's libgcc.a.")
+endif()
