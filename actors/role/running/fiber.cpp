@@ -32,8 +32,8 @@ public:
     auto stack = allocator.allocate();
     bottom_ = static_cast<char*>(stack.sp) - stack.size;
     bytes_ = stack.size;
-    // Boost enters the second stack and returns. Unless the address sanitizer is told, it puts the variables of that entry among
-    // the frames of this thread, which may end before the fiber.
+    // Boost enters the fiber's stack and returns. Without these reports, the address sanitizer would keep the variables of that
+    // entry in the memory of this thread, which may end before the fiber.
     void* frames = nullptr;
     before_switch(&frames);
     other_ = {std::allocator_arg,
