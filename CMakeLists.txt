@@ -29,8 +29,11 @@ if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
   find_program(CCACHE ccache)
   if(CCACHE)
-    # Ignore the path of the checkout, so that all checkouts share cached results.
+    # Ignore the path of the checkout, so that all checkouts share cached results. The compiler may be a script that calls GCC.
+    string(REPLACE GNU gcc compiler_type ${CMAKE_CXX_COMPILER_ID})
+    string(TOLOWER ${compiler_type} compiler_type)
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+      CCACHE_COMPILERTYPE=${compiler_type} "CCACHE_COMPILERCHECK=%compiler% --version"
       CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
   endif()
   add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.) # Debuggers find sources from the checkout's top directory.
