@@ -40,6 +40,5 @@ block()
 endblock()
 if(NOT SYNOD_CAPNP_COMPILES)
   target_include_directories(synod_messages SYSTEM PUBLIC
-    $<BUILD_INTERFACE:${SYNOD_INCLUDE}/synod/messages/old_capnp> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/synod/messages/old_capnp>)
-  synod_headers(synod_messages . old_capnp/kj/string.h)
+    $<BUILD_INTERFACE:${SYNOD_INCLUDE}/synod/messages/old_capnp> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/synod-old-capnp>)
 endif()

@@ -24,7 +24,7 @@ endif()
 install(TARGETS ${libraries} EXPORT synod
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}
   FILE_SET api DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
-install(DIRECTORY messages DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/synod FILES_MATCHING PATTERN *.capnp)
+install(DIRECTORY messages DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/synod FILES_MATCHING PATTERN *.capnp PATTERN old_capnp EXCLUDE)
 install(EXPORT synod NAMESPACE synod:: FILE synod-targets.cmake DESTINATION ${package_directory})
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/synod-config-version.cmake COMPATIBILITY SameMajorVersion)
 install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cmake ${PROJECT_BINARY_DIR}/synod-config-version.cmake
@@ -32,7 +32,8 @@ install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cm
 file(RELATIVE_PATH prefix_from_pkgconfig ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
 cmake_path(GET SYNOD_caf_core_LIBRARY PARENT_PATH caf_directory)
 if(NOT SYNOD_CAPNP_COMPILES)
-  set(old_capnp_option [[-isystem ${includedir}/synod/messages/old_capnp]])
+  install(DIRECTORY messages/old_capnp/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/synod-old-capnp) # It has no header of the library.
+  set(old_capnp_option [[-isystem ${includedir}/synod-old-capnp]])
 endif()
 configure_file(config/cmake/synod.pc.in synod.pc @ONLY)
 install(FILES ${PROJECT_BINARY_DIR}/synod.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
