@@ -31,7 +31,7 @@ class System:
             for file in ROOT.glob(pattern):
                 shutil.copy(file, top / file.relative_to(ROOT))
         self.packages = top / "config/scripts/debian-packages.txt"
-        tools = "bash c++ cat dirname env flock grep id mkdir mktemp nproc realpath rm sed sort tail true uname".split()
+        tools = "bash c++ cat dirname env flock grep id mkdir mktemp nproc realpath rm sed sort true uname".split()
         for program in tools + re.findall(r" # (\w.*)", self.packages.read_text()):
             (top / "bin" / program).symlink_to(shutil.which(program))
         self.stub_cmake("true")
@@ -90,7 +90,7 @@ def other_caf(system):
 
 
 def old_toolchain(system):
-    system.stub("c++", "echo 14")
+    system.stub("c++", "echo /usr/lib/gcc/x86_64-linux-gnu/14/libgcc.a")
     system.stub_cmake("true", version="3.31.6")
 
 
