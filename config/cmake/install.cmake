@@ -32,7 +32,7 @@ install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cm
 file(RELATIVE_PATH prefix_from_pkgconfig ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
 cmake_path(GET SYNOD_caf_core_LIBRARY PARENT_PATH caf_directory)
 if(NOT SYNOD_CAPNP_COMPILES)
-  install(DIRECTORY messages/old_capnp/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/synod-old-capnp) # It has no header of the library.
+  install(DIRECTORY messages/old_capnp/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/synod-old-capnp) # No header of the library.
   set(old_capnp_option [[-isystem ${includedir}/synod-old-capnp]])
 endif()
 configure_file(config/cmake/synod.pc.in synod.pc @ONLY)

@@ -53,9 +53,12 @@ if(TARGET synod_sqlite)
 endif()
 
 add_test(NAME global-nodes COMMAND global-nodes)
+if(NOT SYNOD_CAPNP_COMPILES)
+  set(old_capnp -isystem ${PROJECT_SOURCE_DIR}/messages/old_capnp)
+endif()
 foreach(script mistakes role-mistakes)
   add_test(NAME ${script} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${CMAKE_CXX_COMPILER}
-                                  -I${PROJECT_BINARY_DIR}/include -I${PROJECT_BINARY_DIR}/generated)
+                                  -I${PROJECT_BINARY_DIR}/include -I${PROJECT_BINARY_DIR}/generated ${old_capnp})
 endforeach()
 add_test(NAME scheduler-simulation COMMAND scheduler-sim --seed=1 --runs=20)
 set_tests_properties(mistakes role-mistakes scheduler-simulation PROPERTIES LABELS extended)
