@@ -305,7 +305,8 @@ def test_a_slow_select_runs_once_and_causes_no_election(ledger):
 def test_a_node_stops_cleanly_during_an_endless_select(serving, has_readers):
     cluster = Ledger(layout=ALONE)
     cluster.environment["a"] = {} if has_readers else NO_READERS
-    serving(cluster).client("a").send(["TEXT", numbers(-1) + "SELECT max('x' || i) FROM n"])
+    client = serving(cluster).client("a")  # The node drops the query of a closed connection.
+    client.send(["TEXT", numbers(-1) + "SELECT max('x' || i) FROM n"])
     wait_until(lambda: "replica-busy" in cluster.problems() or cluster.replica("a").get("slow queries"), "the query runs")
     assert cluster.terminate("a") == 0
 

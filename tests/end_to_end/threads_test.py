@@ -136,7 +136,8 @@ def test_the_worker_of_a_database_has_no_data_race():
         wait_until(lambda: cluster.ctl("status").returncode == 0, "c has healed", 120)
         cluster.must("compare-states")
         assert transfers.stop()["acknowledged"] > 0
-        cluster.client("a").send(["TEXT", numbers(500_000) + "SELECT max('x' || i) FROM n"])  # The stop waits for the worker.
+        client = cluster.client("a")  # The node drops the query of a closed connection.
+        client.send(["TEXT", numbers(500_000) + "SELECT max('x' || i) FROM n"])  # The stop waits for the worker.
         for name in "abc":
             assert cluster.terminate(name, limit=60) == 0, "node %s did not stop cleanly" % name
 
