@@ -137,7 +137,8 @@ def test_the_worker_of_a_database_has_no_data_race():
         cluster.must("compare-states")
         assert transfers.stop()["acknowledged"] > 0
         client = cluster.client("a")  # The node drops the query of a closed connection.
-        client.send(["TEXT", numbers(500_000) + "SELECT max('x' || i) FROM n"])  # The stop waits for the worker.
+        client.send(["TEXT", numbers(-1) + "SELECT max('x' || i) FROM n"])  # The stop waits for the worker.
+        wait_until(lambda: cluster.replica("a")["slow queries"] > 0, "the query runs", 60)
         for name in "abc":
             assert cluster.terminate(name, limit=60) == 0, "node %s did not stop cleanly" % name
 
