@@ -133,7 +133,7 @@ prepare_sources() { build "$1" {messages/CMakeFiles/synod_messages,tests/CMakeFi
 stage_separate() {
   prepare_sources separate || return
   cd build/separate || return
-  ninja -t commands synod-dev synod-node synod-ctl synod-bench synod-sim | grep -- ' -c ' | grep --invert-match -- -emit-pch | sed 's/$/ -fsyntax-only/' | xargs --delimiter='\n' --max-args=1 --max-procs="$(nproc)" bash -c
+  ninja -t commands synod-dev synod-node synod-ctl synod-bench synod-sim | grep -- ' -c ' | grep --invert-match -- -emit-pch | sed 's/$/ -fsyntax-only -Qunused-arguments/' | xargs --delimiter='\n' --max-args=1 --max-procs="$(nproc)" bash -c
 }
 
 stage_web-ui() {
