@@ -59,7 +59,8 @@ std::vector<message<schema::Hello>> admission::select(const answers& all, peer_c
 
 std::optional<std::string> admission::check_empty(schema::Hello::Reader hello) const {
   if (hello.getStanding() != schema::Standing::EMPTY)
-    return "it bootstraps a cluster only with synod-ctl init";
+    return own_.file.is_from_program ? "it lacks the permission of bootstrap(); see its status"
+                                     : "it bootstraps a cluster only with synod-ctl init";
   return check_settings(bootstrap_terms_of(own_.file), hello);
 }
 
@@ -112,7 +113,8 @@ std::optional<std::string> admission::check_running(schema::Hello::Reader hello)
     return differs;
   // The stored addresses may be those of the cluster from which the peer was copied.
   if (has_moved(members, hello.getId(), address_of(hello)) && (own_.defect || !members.knows(self().id)))
-    return "it does not run at its stored address; if it has moved, run synod-ctl apply";
+    return fmt::format("it does not run at its stored address; if it has moved, {}",
+                       own_.file.is_from_program ? "call add_node()" : "run synod-ctl apply");
   return own_.defect ? check_serving(hello, members) : std::nullopt;
 }
 

@@ -90,9 +90,12 @@ caf::error startup::load(disk& files) {
   if (!defect())
     config_ = std::make_shared<const cluster>(members_.now(*file_, id_));
   else if (!file_->self_healing || rule().peers().empty())
-    return invalid_input(*defect()
-                         + ". Put the latest data directory back. If it is lost and a majority runs, move this one aside, "
-                           "start the node, and run synod-ctl apply. Otherwise run synod-ctl restore");
+    return invalid_input(fmt::format("{}. Put the latest data directory back. If it is lost and a majority runs, move this one "
+                                     "aside, {}. Otherwise run synod-ctl restore",
+                                     *defect(),
+                                     file_->is_from_program
+                                       ? "list a running member in cluster_options::nodes, start the node, and call add_node()"
+                                       : "start the node, and run synod-ctl apply"));
   return caf::none;
 }
 
