@@ -1,7 +1,6 @@
 #include "synod/actors/library/embedding/administration.hpp"
 
 #include "synod/actors/http/metrics_text.hpp"
-#include "synod/actors/node/actor/waiting_node.hpp"
 #include "synod/actors/node/admin/goals.hpp"
 #include "synod/actors/node/admin/snapshot_fetch.hpp"
 #include "synod/actors/node/config/config_files.hpp"
@@ -215,11 +214,7 @@ std::string describe_omitted(embedding& host, const std::string& node, const clu
 } // namespace
 
 std::string bootstrap(embedding& host, const std::string& node, const cluster& config) {
-  auto before = status(host, node);
-  for (auto& problem : before.problems)
-    if (problem.code == known_to_cluster_code)
-      throw not_performed{problem.text};
-  if (!before.members.empty())
+  if (!status(host, node).members.empty())
     throw not_performed{"cluster '" + config.name + "' exists; nothing was changed"};
   auto options = until_timeout(host);
   options.is_cancelled = [&] { return host.is_stopping() || !describe_omitted(host, node, config).empty(); };

@@ -27,7 +27,7 @@ public:
       [this](wake_atom) { poll(); },
       [this](tick_atom) { on_tick(); },
       [this](caf::get_atom) {
-        expire_permission();
+        update_permission();
         return rule_.hello();
       },
       [this](health_atom) { return health(); },
@@ -55,10 +55,9 @@ private:
   static constexpr std::chrono::seconds caller_lifetime{15}; // Members dial more often.
 
   message<schema::ChangeState> on_change(schema::Change::Reader requested) {
-    if (requested.isBootstrap()) {
-      rule_.permit_bootstrap(true);
+    if (requested.isBootstrap())
       permitted_until_ = clock().now() + permission_lifetime;
-    }
+    update_permission();
     builder<schema::ChangeState> waits;
     waits->setText(rule_.reason());
     return waits.finish();
@@ -73,7 +72,10 @@ private:
     caller_expires_at_ = clock().now() + caller_lifetime;
   }
 
-  void expire_permission() { rule_.permit_bootstrap(clock().now() < permitted_until_); }
+  bool is_known_to_cluster() const { return clock().now() < caller_expires_at_; }
+
+  /// The permission may come from another node, which no member dials.
+  void update_permission() { rule_.permit_bootstrap(clock().now() < permitted_until_ && !is_known_to_cluster()); }
 
   void poll() {
     if (connectors_.empty())
@@ -98,7 +100,7 @@ private:
   }
 
   void finish_poll() {
-    expire_permission();
+    update_permission();
     if (auto found = rule_.on_poll(std::exchange(answers_, {}))) {
       has_found_ = true;
       options_.service.report_status("the cluster is found");
@@ -146,7 +148,7 @@ private:
     status_entries entries;
     entries.flag("ready", false, "Whether this node can serve reads now (/readyz)");
     entries.problem("waiting", true, "this node is " + rule_.reason());
-    entries.problem(known_to_cluster_code, clock().now() < caller_expires_at_,
+    entries.problem(known_to_cluster_code, is_known_to_cluster(),
                     caller_
                       + " runs this cluster, and expects a member at this address; add it to cluster_options::nodes, and "
                         "do not call bootstrap()");

@@ -1,11 +1,14 @@
 #include "synod/actors/node/admin/goals.hpp"
 
+#include "synod/actors/node/actor/waiting_node.hpp"
 #include "synod/actors/node/admin/status_request.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
+#include <map>
 #include <thread>
 
 namespace synod::ctl {
@@ -30,19 +33,51 @@ bool leads_with_majority(node_connection& node) {
   return reported.leads() && !reported.leader().getLacksMajority();
 }
 
-/// Permits the bootstrap if all nodes answer. Returns what is missing.
-std::string permit_bootstrap(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports) {
+/// Returns why a node shows that a cluster exists, although none of the nodes runs its roles, or an empty text.
+std::string find_trace_of_cluster(const std::vector<node_report>& reports, bool has_permitted) {
+  for (auto& report : reports) {
+    if (report.cluster_id != 0 && (!has_permitted || report.status)) // Otherwise the node may just be starting its roles.
+      return "node " + report.node.name
+             + " has belonged to a cluster, so a bootstrap would create a second one; delete nothing, and see its status";
+    if (report.status && !has_permitted) // After a permission, the new cluster's first node dials the others.
+      for (auto problem : report.status->getProblems())
+        if (problem.getCode() == known_to_cluster_code)
+          return fmt::format("node {}: {}", report.node.name, problem.getText().cStr());
+  }
+  return {};
+}
+
+/// Permits the bootstrap if all nodes answer, and expect the same node to create the cluster. Each node follows its own list, so
+/// several nodes that come first in their lists would create several clusters.
+goal_result permit_bootstrap(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports,
+                             bool& has_permitted) {
   if (auto unreachable = find_unreachable(reports); !unreachable.empty())
-    return unreachable;
+    return {goal_result::late, unreachable};
+  std::map<std::string, node_connection> nodes;
+  std::string first_node;
+  for (auto& report : reports) {
+    auto& name = report.node.name;
+    auto& node = nodes.try_emplace(name, self, file, report.node.address).first->second;
+    auto hello = node.hello();
+    auto expected = hello ? bootstrap_node_in(hello->getSharedSettings().cStr()) : "";
+    if (expected.empty())
+      return {goal_result::late, "node " + name + " does not answer, or has just found a cluster"};
+    if (!first_node.empty() && expected != first_node)
+      return {goal_result::refused,
+              fmt::format("the first node is {} in the list of node {}, but {} in that of node {}, so a bootstrap could create "
+                          "two clusters; give all nodes the same list of nodes",
+                          first_node, reports.front().node.name, expected, name)};
+    first_node = expected;
+  }
   builder<schema::Change> built;
   built->setBootstrap();
   auto permission = built.finish();
-  std::string missing = "the bootstrap node does not answer";
-  for (auto& report : reports)
-    if (auto state = node_connection{self, file, report.node.address}.ask(permission);
-        state && report.node.name == file.bootstrap_node().name)
-      missing = fmt::format("node {} is {}", report.node.name, state->getText().cStr());
-  return missing;
+  has_permitted = true;
+  auto missing = "node " + first_node + ", which creates the cluster, is not listed or does not answer";
+  for (auto& [name, node] : nodes)
+    if (auto state = node.ask(permission); state && name == first_node)
+      missing = fmt::format("node {} is {}", name, state->getText().cStr());
+  return {goal_result::late, missing};
 }
 
 /// `member` runs its roles. After an own permission, all nodes must serve, so that the caller can rely on each of them.
@@ -56,7 +91,7 @@ goal_result judge_existing(const cluster& file, const std::vector<node_report>& 
     return {goal_result::unnecessary, "cluster '" + file.name + "' exists; nothing was changed"};
   auto unready = std::ranges::find_if_not(reports, writes);
   return {goal_result::late, "the cluster exists, but node " + (unready == reports.end() ? member : *unready).node.name
-                               + " or others do not serve yet; if that lasts, see their logs and synod-ctl status"};
+                               + " or others do not serve yet; if that lasts, see their logs and their status"};
 }
 
 } // namespace
@@ -83,13 +118,9 @@ goal_result bootstrap(const cluster& file, const goal_options& options) {
     std::erase_if(reports, [](auto& report) { return !report.node.has_paxos_role(); });
     if (auto member = std::ranges::find_if(reports, has_roles); member != reports.end())
       return judge_existing(file, reports, *member, has_permitted);
-    for (auto& report : reports)
-      if (report.cluster_id != 0 && (!has_permitted || report.status)) // Otherwise the node may just be starting its roles.
-        return {goal_result::refused, "node " + report.node.name
-                                        + " has belonged to a cluster, so init would start a second one; "
-                                          "delete nothing, and see synod-ctl status"};
-    has_permitted |= all_reached(reports);
-    return {goal_result::late, permit_bootstrap(self, file, reports)};
+    if (auto trace = find_trace_of_cluster(reports, has_permitted); !trace.empty())
+      return {goal_result::refused, trace};
+    return permit_bootstrap(self, file, reports, has_permitted);
   });
 }
 

@@ -15,6 +15,7 @@ namespace {
 // Data directories store these lines and peers compare them, so their wording must never change.
 constexpr std::string_view option_line_begin = "state machine's ";
 constexpr std::string_view machine_line_begin = "state machine ";
+constexpr std::string_view first_node_line_begin = "the first node is ";
 
 std::string option_line_start(const std::string& name) {
   return fmt::format("{}{} ", option_line_begin, name);
@@ -82,12 +83,16 @@ std::string shared_settings_of(const cluster& config) {
 
 std::string bootstrap_terms_of(const cluster& file) {
   auto lines = all_lines(file);
-  lines.insert("the first node is " + file.bootstrap_node().name);
+  lines.insert(std::string{first_node_line_begin} + file.bootstrap_node().name);
   for (auto& node : file.nodes)
     for (auto* role : {"acceptor", "leader", "replica"})
       if (node.has(role))
         lines.insert(fmt::format("node {} has role {}", node.name, role));
   return joined(lines);
+}
+
+std::string bootstrap_node_in(const std::string& bootstrap_terms) {
+  return rest_of_line(bootstrap_terms, first_node_line_begin);
 }
 
 std::string machine_in(const std::string& shared_settings) {

@@ -23,6 +23,9 @@ std::string shared_settings_of(const cluster& config);
 /// cluster files, because a node may have different addresses in different networks.
 std::string bootstrap_terms_of(const cluster& file);
 
+/// Returns the name of the bootstrap node, or an empty text for the settings of a node that has a cluster.
+std::string bootstrap_node_in(const std::string& bootstrap_terms);
+
 /// Returns the name of the state machine.
 std::string machine_in(const std::string& shared_settings);
 

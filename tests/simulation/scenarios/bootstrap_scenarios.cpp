@@ -193,6 +193,25 @@ void bootstrap_is_explicit(scripted_cluster& cluster) {
   cluster.expect(c, "GET started", "(nil)");
 }
 
+void known_node_does_not_bootstrap(scripted_cluster& cluster) {
+  cluster.join();
+  cluster.join();
+  cluster.ctl("apply b c");
+  edit_file(cluster, a, [](auto& file) {
+    file.is_from_program = true;
+    file.auto_bootstrap = false;
+    file.nodes.resize(1);
+  });
+  wipe(cluster, {a});
+  cluster.wait_until("a member dials a", 5s, [&] { return cluster.problems(a).contains("expects a member"); });
+  for (int round = 0; round < 10; ++round) { // Together, these rounds outlast the node's memory of one dial.
+    permit_bootstrap(cluster, {a});
+    cluster.wait(4s);
+    expect_problem(cluster, a, "expects a member");
+  }
+  cluster.expect(b, "GET started", "yes");
+}
+
 void empty_gateway(scripted_cluster& cluster) {
   wipe(cluster, {d});
   await_roles(cluster, {d}, 100ms);
@@ -305,6 +324,10 @@ constexpr scenario all[] = {
   {"majority-is-wiped", "two wiped nodes of three serve nothing, and report the way to a restore", majority_is_wiped},
   {"bootstrap-is-explicit", "nodes that have all lost their volumes wait, until synod-ctl init permits a new cluster",
    bootstrap_is_explicit},
+  {"known-node-does-not-bootstrap",
+   "a wiped node that lists only itself creates no cluster while a member dials it",
+   known_node_does_not_bootstrap,
+   {.full_nodes = 1}},
   {"empty-gateway", "a node with only a gateway needs no data directory of an earlier start", empty_gateway, {.gateways = 1}},
   {"older-copy-is-set-aside", "an older copy is set aside once a majority serves without it", older_copy_is_set_aside},
   {"moving-survives-power-cuts", "an incomplete directory is set aside intact, despite power cuts", moving_survives_power_cuts},

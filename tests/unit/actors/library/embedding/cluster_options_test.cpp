@@ -182,4 +182,26 @@ TEST_CASE_FIXTURE(cluster_in_code, "a bootstrap names the nodes that the first n
   CHECK(b.bootstrap().ends_with("node b needs add_node(), because the list of node a lacks it"));
 }
 
+TEST_CASE_FIXTURE(cluster_in_code, "a bootstrap is refused if several nodes come first in their own lists") {
+  node a{counting, options("abc")}, b{counting, options("b")}, c{counting, options("c")};
+  CHECK(
+    has(error_of<not_performed>([&] { a.bootstrap(); }), "the first node is a in the list of node a, but b in that of node b"));
+  for (auto* one : {&a, &b, &c})
+    CHECK(one->status().members.empty());
+}
+
+TEST_CASE_FIXTURE(cluster_in_code, "a new node cannot bootstrap with a wiped node that a member still dials") {
+  std::optional<node<counter>> a{std::in_place, counting, options("ab")};
+  node b{counting, options("ba")};
+  a->bootstrap();
+  a.reset();
+  std::filesystem::remove_all(options("a").data_directory);
+  a.emplace(counting, options("a"));
+  status_when(
+    *a, [](auto& status) { return std::ranges::contains(status.problems, "known-to-cluster", &node_status::problem::code); });
+  node c{counting, options("ca")};
+  CHECK(error_of<not_performed>([&] { c.bootstrap(); }).starts_with("node a: node b at " + listed('b').address));
+  CHECK(a->status().members.empty());
+}
+
 } // namespace synod::embedding_test
