@@ -30,6 +30,22 @@ void with_node(embedding& host, const std::string& node, const std::function<voi
   });
 }
 
+/// Returns null if the node does not answer.
+message<schema::Hello> hello_of(embedding& host, const std::string& node) {
+  message<schema::Hello> own;
+  with_node(host, node, [&](auto& local, auto&) { own = local.hello(); });
+  return own;
+}
+
+/// For the end of a change, so it throws `outcome_unknown` if the node does not answer.
+bool is_member(embedding& host, const std::string& node, node_id id) try {
+  if (auto own = hello_of(host, node))
+    return configurations_of(own->getConfigurations()).latest().find(id) != nullptr;
+  throw outcome_unknown{"the node does not answer after the change"};
+} catch (const stopped&) {
+  throw outcome_unknown{"the node has stopped during the change"};
+}
+
 /// The node repeats its checks and its proposal whenever it is asked. `write_goal` also gets the latest reply.
 std::string await_change(embedding& host, const std::string& node,
                          const std::function<void(schema::Change::Builder, schema::ChangeState::Reader)>& write_goal) {
@@ -229,8 +245,7 @@ std::string add_node(embedding& host, const std::string& node, const cluster& co
   if (!where || where->port == 0 || where->port + config.group.value_or(0) > UINT16_MAX)
     throw not_performed{"cluster_node::address: expected HOST:PORT, found '" + added.address + "'"};
   where->port = static_cast<uint16_t>(where->port + config.group.value_or(0));
-  message<schema::Hello> own;
-  with_node(host, node, [&](auto& local, auto&) { own = local.hello(); });
+  auto own = hello_of(host, node);
   if (!own)
     throw not_performed{"the node does not answer"};
   if (auto known = configurations_of(own->getConfigurations());
@@ -238,6 +253,7 @@ std::string add_node(embedding& host, const std::string& node, const cluster& co
     throw not_performed{"only a member with a replica can add a node, and node " + node + " is none"};
   member wanted{0, added.name, where->host, where->port, added.roles};
   std::string problem; // The node's own refusal would speak of a cluster file.
+  node_id last_seen = 0;
   auto identify = [&](caf::scoped_actor& self) {
     ctl::node_connection other{self, with_present_secrets(config), *where};
     auto hello = other.hello();
@@ -245,6 +261,8 @@ std::string add_node(embedding& host, const std::string& node, const cluster& co
                     : fmt::format("cluster_node::address: no node of this cluster answers at {}: {}", to_string(*where),
                                   text_of(other.problem()));
     wanted.id = problem.empty() ? hello->getId() : 0;
+    if (wanted.id != 0)
+      last_seen = wanted.id;
   };
   try {
     await_change(host, node, [&](auto goal, auto reply) {
@@ -255,7 +273,8 @@ std::string add_node(embedding& host, const std::string& node, const cluster& co
   } catch (const not_performed& refusal) {
     throw not_performed{problem.empty() ? refusal.what() : problem};
   }
-  if (!problem.empty()) // A member has this name and address, but it may be the one that the caller wants to replace.
+  // A member has this name and address. It may be the one that the caller wants to replace, or the new one, which has stopped.
+  if (!problem.empty() && (last_seen == 0 || !is_member(host, node, last_seen)))
     throw not_performed{problem};
   return fmt::format("node {} at {} is a member", added.name, to_string(*where));
 }
