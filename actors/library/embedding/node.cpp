@@ -135,7 +135,7 @@ void basic_node::stop() {
 
 std::string basic_node::apply() const try {
   if (config_file_.empty())
-    throw not_performed{"this node has no cluster file"};
+    throw not_performed{"this node has no cluster file; use add_node()"};
   return administration::apply(*process_, name_, selected_group(process_->read(config_file_, secret_file_), config_->group));
 } catch (const start_error& why) {
   throw not_performed{why.what()};

@@ -97,7 +97,8 @@ void node_members::leave_if_not_needed() {
     return;
   events_.changed("leaving", "the node was removed and enough members have durable snapshots",
                   {{"configuration", known_.number()}});
-  options_.log->warn("this node was removed from the cluster by configuration {} and is no longer needed; stopping",
+  options_.log->warn("this node was removed from the cluster by configuration {} and is no longer needed; "
+                     "the node exits, or wait() returns in the program that embeds it",
                      known_.number());
   known_.leave();
   store();

@@ -126,11 +126,13 @@ goal_result bootstrap(const cluster& file, const goal_options& options) {
 
 goal_result take_leadership(node_connection& node, const std::string& name, const goal_options& options) {
   std::string waits_for = "it needs heartbeats from the active leader and replies from a majority of acceptors";
+  auto start = std::chrono::steady_clock::now();
   return repeat(options, [&]() -> goal_result {
     if (!node.problem() && leads_with_majority(node))
       return {goal_result::reached, "node " + name + " leads"};
     builder<schema::Change> what;
     what->setMoveLeader();
+    what->setWaitedMs(static_cast<uint32_t>((std::chrono::steady_clock::now() - start) / std::chrono::milliseconds{1}));
     auto state = node.problem() ? message<schema::ChangeState>{} : node.ask(what.finish());
     if (!state)
       return {goal_result::unanswered, "node " + name + ": " + synod::text_of(node.problem())};

@@ -279,6 +279,8 @@ bool may_catch_up_soon(const auto& report) {
 void change_answer::move_leader() {
   if (!node_.self.has("leader"))
     return finish(outcome::REFUSED, "node " + node_.self.name + " does not have the role leader");
+  if (!node_.members.is_member(node_.self.id)) // A node that was just added may learn that a little later.
+    return wait_or_refuse("node " + node_.self.name + " is not a member, so it cannot lead");
   if (auto reason = node_.report ? why_not_caught_up(*node_.report) : std::nullopt)
     return finish(may_catch_up_soon(*node_.report) ? outcome::WAITS : outcome::REFUSED,
                   fmt::format("the replica of node {} {}, so it could not pass writes on", node_.self.name, *reason));

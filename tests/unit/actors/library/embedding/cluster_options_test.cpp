@@ -182,6 +182,13 @@ TEST_CASE_FIXTURE(cluster_in_code, "a bootstrap names the nodes that the first n
   CHECK(b.bootstrap().ends_with("node b needs add_node(), because the list of node a lacks it"));
 }
 
+TEST_CASE_FIXTURE(cluster_in_code, "a joiner that is asked to lead reports that it is not a member") {
+  node a{counting, options("a")}, b{counting, options("ba")};
+  a.bootstrap();
+  status_when(b, [](auto& status) { return !status.members.empty(); });
+  CHECK(error_of<not_performed>([&] { b.lead(); }) == "node b is not a member, so it cannot lead");
+}
+
 TEST_CASE_FIXTURE(cluster_in_code, "a bootstrap is refused if several nodes come first in their own lists") {
   node a{counting, options("abc")}, b{counting, options("b")}, c{counting, options("c")};
   CHECK(
