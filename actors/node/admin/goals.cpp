@@ -15,9 +15,10 @@ namespace synod::ctl {
 
 namespace {
 
+constexpr std::chrono::milliseconds request_interval{200};
+
 /// Calls `attempt` until it returns another result than `late`, or until the time has passed.
-goal_result repeat(const goal_options& options, const std::function<goal_result()>& attempt) {
-  constexpr std::chrono::milliseconds pause{200};
+goal_result repeat(const goal_options& options, std::chrono::milliseconds pause, const std::function<goal_result()>& attempt) {
   for (auto start = std::chrono::steady_clock::now();; std::this_thread::sleep_for(pause)) {
     auto result = attempt();
     auto waited = std::chrono::ceil<std::chrono::milliseconds>(std::chrono::steady_clock::now() - start);
@@ -113,7 +114,7 @@ goal_result bootstrap(const cluster& file, const goal_options& options) {
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
   auto has_permitted = false;
-  return repeat(options, [&]() -> goal_result {
+  return repeat(options, request_interval, [&]() -> goal_result {
     auto reports = ask_nodes(file, {});
     std::erase_if(reports, [](auto& report) { return !report.node.has_paxos_role(); });
     if (auto member = std::ranges::find_if(reports, has_roles); member != reports.end())
@@ -124,22 +125,28 @@ goal_result bootstrap(const cluster& file, const goal_options& options) {
   });
 }
 
+// The status is read more often than the request is repeated. Otherwise concurrent callers at several nodes would each miss their
+// own term, and keep preempting each other.
 goal_result take_leadership(node_connection& node, const std::string& name, const goal_options& options) {
+  using clock = std::chrono::steady_clock;
   std::string waits_for = "it needs heartbeats from the active leader and replies from a majority of acceptors";
-  auto start = std::chrono::steady_clock::now();
-  return repeat(options, [&]() -> goal_result {
+  auto start = clock::now(), next_request = start;
+  return repeat(options, request_interval / 20, [&]() -> goal_result {
     if (!node.problem() && leads_with_majority(node))
       return {goal_result::reached, "node " + name + " leads"};
-    builder<schema::Change> what;
-    what->setMoveLeader();
-    what->setWaitedMs(static_cast<uint32_t>((std::chrono::steady_clock::now() - start) / std::chrono::milliseconds{1}));
-    auto state = node.problem() ? message<schema::ChangeState>{} : node.ask(what.finish());
-    if (!state)
-      return {goal_result::unanswered, "node " + name + ": " + synod::text_of(node.problem())};
-    if (state->getOutcome() == schema::ChangeState::Outcome::REFUSED)
-      return {goal_result::refused, state->getText().cStr()};
-    if (state->getOutcome() == schema::ChangeState::Outcome::WAITS)
-      waits_for = state->getText().cStr();
+    if (auto now = clock::now(); now >= next_request || node.problem()) {
+      next_request = now + request_interval;
+      builder<schema::Change> what;
+      what->setMoveLeader();
+      what->setWaitedMs(static_cast<uint32_t>((now - start) / std::chrono::milliseconds{1}));
+      auto state = node.problem() ? message<schema::ChangeState>{} : node.ask(what.finish());
+      if (!state)
+        return {goal_result::unanswered, "node " + name + ": " + synod::text_of(node.problem())};
+      if (state->getOutcome() == schema::ChangeState::Outcome::REFUSED)
+        return {goal_result::refused, state->getText().cStr()};
+      if (state->getOutcome() == schema::ChangeState::Outcome::WAITS)
+        waits_for = state->getText().cStr();
+    }
     return {goal_result::late, fmt::format("the leader of node {} did not become active: {}", name, waits_for)};
   });
 }
