@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/actor/waiting_node.hpp"
 #include "synod/actors/node/admin/status_request.hpp"
+#include "synod/actors/node/links/link_table.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
@@ -9,6 +10,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <map>
+#include <set>
 #include <thread>
 
 namespace synod::ctl {
@@ -35,17 +37,24 @@ bool leads_with_majority(node_connection& node) {
 }
 
 /// Returns why a node shows that a cluster exists, although none of the nodes runs its roles, or an empty text.
-std::string find_trace_of_cluster(const std::vector<node_report>& reports, bool has_permitted) {
+std::string find_trace_of_cluster(const cluster& file, const std::vector<node_report>& reports, bool has_permitted) {
   for (auto& report : reports) {
     if (report.cluster_id != 0 && (!has_permitted || report.status)) // Otherwise the node may just be starting its roles.
       return "node " + report.node.name
              + " has belonged to a cluster, so a bootstrap would create a second one; delete nothing, and see its status";
-    if (report.status && !has_permitted) // After a permission, the new cluster's first node dials the others.
+    // After a permission, the new cluster's first node dials the others.
+    if (report.status && (!has_permitted || report.node.name == file.bootstrap_node().name))
       for (auto problem : report.status->getProblems())
         if (problem.getCode() == known_to_cluster_code)
           return fmt::format("node {}: {}", report.node.name, problem.getText().cStr());
   }
   return {};
+}
+
+/// A member that usually waits for this node's dial starts its own after `absence_warning_delay`, in its next tick. All other
+/// members dial sooner.
+bool may_be_dialled_soon(const node_report& report) {
+  return std::chrono::milliseconds{report.status->getUptimeMs()} < absence_warning_delay + std::chrono::seconds{2};
 }
 
 /// Permits the bootstrap if all nodes answer, and expect the same node to create the cluster. Each node follows its own list, so
@@ -55,6 +64,7 @@ goal_result permit_bootstrap(caf::scoped_actor& self, const cluster& file, const
   if (auto unreachable = find_unreachable(reports); !unreachable.empty())
     return {goal_result::late, unreachable};
   std::map<std::string, node_connection> nodes;
+  std::set<std::string> lists;
   std::string first_node;
   for (auto& report : reports) {
     auto& name = report.node.name;
@@ -69,7 +79,11 @@ goal_result permit_bootstrap(caf::scoped_actor& self, const cluster& file, const
                           "two clusters; give all nodes the same list of nodes",
                           first_node, reports.front().node.name, expected, name)};
     first_node = expected;
+    lists.insert(hello->getSharedSettings().cStr());
   }
+  // A program's first node may list only itself. The dials of members are then the only sign that it has lost its directory.
+  if (file.is_from_program && (nodes.size() == 1 || lists.size() > 1) && std::ranges::any_of(reports, may_be_dialled_soon))
+    return {goal_result::late, "a node has just started, and the members of an existing cluster may still dial it"};
   builder<schema::Change> built;
   built->setBootstrap();
   auto permission = built.finish();
@@ -119,7 +133,7 @@ goal_result bootstrap(const cluster& file, const goal_options& options) {
     std::erase_if(reports, [](auto& report) { return !report.node.has_paxos_role(); });
     if (auto member = std::ranges::find_if(reports, has_roles); member != reports.end())
       return judge_existing(file, reports, *member, has_permitted);
-    if (auto trace = find_trace_of_cluster(reports, has_permitted); !trace.empty())
+    if (auto trace = find_trace_of_cluster(file, reports, has_permitted); !trace.empty())
       return {goal_result::refused, trace};
     return permit_bootstrap(self, file, reports, has_permitted);
   });

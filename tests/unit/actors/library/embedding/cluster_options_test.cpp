@@ -197,17 +197,22 @@ TEST_CASE_FIXTURE(cluster_in_code, "a bootstrap is refused if several nodes come
     CHECK(one->status().members.empty());
 }
 
-TEST_CASE_FIXTURE(cluster_in_code, "a new node cannot bootstrap with a wiped node that a member still dials") {
-  std::optional<node<counter>> a{std::in_place, counting, options("ab")};
-  node b{counting, options("ba")};
+TEST_CASE_FIXTURE(cluster_in_code,
+                  "a wiped node that a member still dials takes part in no bootstrap, even just after its start") {
+  std::optional<node<counter>> a{std::in_place, counting, options("a")};
   a->bootstrap();
+  node b{counting, options("ba")};
+  status_when(*a, [](auto& status) { return !status.joiners.empty(); });
+  a->add_node(listed('b'));
   a.reset();
   std::filesystem::remove_all(options("a").data_directory);
-  a.emplace(counting, options("a"));
-  status_when(
-    *a, [](auto& status) { return std::ranges::contains(status.problems, "known-to-cluster", &node_status::problem::code); });
+  status_when(b, [](auto& status) { return std::ranges::contains(status.problems, "no-majority", &node_status::problem::code); });
+  a.emplace(counting, options("a")); // By now, b dials with its longest pause.
+  auto refusal = "node a: node b at " + listed('b').address + " runs this cluster";
+  auto own = std::async(std::launch::async, [&] { return error_of<not_performed>([&] { a->bootstrap(); }); });
   node c{counting, options("ca")};
-  CHECK(error_of<not_performed>([&] { c.bootstrap(); }).starts_with("node a: node b at " + listed('b').address));
+  CHECK(error_of<not_performed>([&] { c.bootstrap(); }).starts_with(refusal));
+  CHECK(own.get().starts_with(refusal));
   CHECK(a->status().members.empty());
 }
 
