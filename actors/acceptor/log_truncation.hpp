@@ -92,6 +92,7 @@ public:
   slot_number first_kept(reservations reserved, time_point now) const {
     std::vector<slot_number> held;
     auto limit = UINT64_MAX;
+    held.reserve(reports_.size());
     for (auto& [node, below] : reports_)
       held.push_back(below);
     for (auto& [node, wanted] : reservations_)

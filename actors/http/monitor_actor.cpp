@@ -125,7 +125,7 @@ void monitor_actor::ask_nodes(const names& nodes, Request question,
     size_t missing = 1; // this call itself
   };
   auto all = std::make_shared<gathered>();
-  auto finish_one = [all, then] {
+  auto finish_one = [all, then = std::move(then)] {
     if (--all->missing == 0)
       then(all->replies);
   };

@@ -106,6 +106,7 @@ public:
   /// The names belong to `described`. The arity has no upper limit, because it must be equal in releases that append fields.
   static std::vector<command_spec> specs_of(const basic_machine& described) {
     std::vector<command_spec> all;
+    all.reserve(described.commands_.size());
     for (auto& command : described.commands_)
       all.push_back({.name = command.name.c_str(),
                      .arity = -static_cast<int>(described.min_arity(command)),
@@ -253,6 +254,7 @@ private:
 
   std::vector<row> rows() const {
     std::vector<row> all;
+    all.reserve(specs_.size());
     for (size_t i = 0; i < specs_.size(); ++i)
       all.push_back({specs_[i], &described_->commands_[i]});
     return all;

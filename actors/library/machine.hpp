@@ -87,7 +87,7 @@ concept applies =
 template <class State, class Command>
 concept answers = requires(const State& state, Command command) { state.query(std::move(command)); };
 
-template <class State, class Command>
+template <class State, class Command> // NOLINTNEXTLINE(performance-unnecessary-value-param): `apply` may consume it.
 auto perform([[maybe_unused]] State& state, [[maybe_unused]] Command command, [[maybe_unused]] step* at) {
   if constexpr (applies_with_step<State, Command>)
     return state.apply(std::move(command), *at);

@@ -31,7 +31,8 @@ registry::registry() : content_{std::make_unique<content>()} {}
 registry::registry(const registry& other) : content_{std::make_unique<content>(*other.content_)} {}
 
 registry& registry::operator=(const registry& other) {
-  *content_ = *other.content_;
+  if (this != &other)
+    *content_ = *other.content_;
   return *this;
 }
 

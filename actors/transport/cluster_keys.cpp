@@ -22,6 +22,7 @@ std::optional<cluster_keys::key> cluster_keys::find(std::string_view id) const {
 std::vector<std::string> cluster_keys::ids() const {
   std::lock_guard guard{mutex_};
   std::vector<std::string> all;
+  all.reserve(keys_.size());
   for (auto& known : keys_)
     all.push_back(known.id);
   return all;

@@ -147,6 +147,7 @@ void socket_server::stop() {
   listener_.close();
   events_ = nullptr;
   std::vector<uint64_t> ids;
+  ids.reserve(accepted_.size());
   for (auto& [id, connection] : accepted_)
     ids.push_back(id);
   for (auto id : ids)

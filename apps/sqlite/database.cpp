@@ -486,6 +486,7 @@ storage_engine database::engine() const {
 
 std::vector<registered_function> database::registered_functions() const {
   std::vector<registered_function> all;
+  all.reserve(options_.functions.size());
   for (auto& one : options_.functions)
     all.push_back({fmt::format("SQL function {} with {} arguments", lower_case(one.name), one.parameters), {one.version}});
   for (auto& one : options_.collations)

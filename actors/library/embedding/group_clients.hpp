@@ -61,6 +61,7 @@ public:
   /// Returns the clients of all groups, in their order.
   std::vector<typed_client<State>> all() const {
     std::vector<typed_client<State>> clients;
+    clients.reserve(size());
     for (unsigned group = 0; group < size(); ++group)
       clients.push_back((*this)[group]);
     return clients;

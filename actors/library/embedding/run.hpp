@@ -43,7 +43,7 @@ struct node_program {
       return std::make_shared<node_groups<State>>(known, described, std::move(options), hooks_of);
     };
     if (serve)
-      made.serve = [serve](basic_node_groups& node, std::stop_token stop) {
+      made.serve = [serve = std::move(serve)](basic_node_groups& node, std::stop_token stop) {
         serve(static_cast<node_groups<State>&>(node), std::move(stop));
       };
     return made;

@@ -26,7 +26,9 @@ public:
   void describe(status_entries& to) const;
 
   /// Sends in the role's name, for `send_acks`.
-  void send(const auto& to, auto... content) { to->eq_impl(caf::make_message_id(), self_.ctrl(), self_.context(), content...); }
+  void send(const auto& to, auto... content) {
+    to->eq_impl(caf::make_message_id(), self_.ctrl(), self_.context(), std::move(content)...);
+  }
 
 private:
   void deliver();

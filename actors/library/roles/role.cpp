@@ -114,7 +114,9 @@ void basic_role::watch_leader(std::function<void(const std::optional<leader_info
 }
 
 void basic_role::set_unready(std::string reason) {
-  runtime_->set_unready_reason(reason.empty() ? "not ready" : std::move(reason));
+  if (reason.empty())
+    reason = "not ready";
+  runtime_->set_unready_reason(reason);
 }
 
 void basic_role::set_ready() {

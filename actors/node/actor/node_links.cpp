@@ -470,6 +470,7 @@ void node_links::store_identities(std::function<void()> then) {
 
 message<schema::Hello> node_links::accepting() const {
   std::vector<std::string> names;
+  names.reserve(options_.roles.size());
   for (auto& role : options_.roles)
     names.push_back(role.name);
   return hello_.accepting(names);

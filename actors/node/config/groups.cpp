@@ -121,6 +121,7 @@ cluster group_of(const cluster& file, unsigned group) {
 
 std::vector<cluster> groups_of(const cluster& file) {
   std::vector<cluster> all;
+  all.reserve(file.group_count);
   for (unsigned group = 0; group < (has_groups(file) ? file.group_count : 1); ++group)
     all.push_back(group_of(file, group));
   return all;

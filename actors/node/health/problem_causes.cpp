@@ -74,6 +74,7 @@ bool repeats(const cluster_problem& first, const cluster_problem& second) {
 void mark_consequences(std::vector<cluster_problem>& all) {
   // The node with the most broken links is the likeliest cause, so its problems are the last to be given up.
   std::vector<std::pair<ptrdiff_t, size_t>> order;
+  order.reserve(all.size());
   for (size_t i = 0; i < all.size(); ++i)
     order.emplace_back(-std::ranges::count_if(all, [&](auto& link) { return !link.peer.empty() && concerns(link, all[i].node); }),
                        i);

@@ -84,6 +84,7 @@ private:
     if (from.what() == operation::kind::command)
       return to.command(from.texts());
     std::vector<arguments> commands;
+    commands.reserve(from.commands());
     for (size_t i = 0; i < from.commands(); ++i)
       commands.push_back(from.command(i));
     to.transaction(from.watched(), commands);

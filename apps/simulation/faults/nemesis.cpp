@@ -240,6 +240,7 @@ void nemesis::partition(random_stream& random) {
   auto bridged = random.below(2) == 0;
   auto bridge = random_node(random);
   std::vector<bool> side;
+  side.reserve(hosts_.size());
   for (size_t i = 0; i < hosts_.size(); ++i)
     side.push_back(random.below(2) == 0 || context_.drawn.spares(static_cast<uint32_t>(i)));
   std::vector<std::pair<uint32_t, uint32_t>> links;

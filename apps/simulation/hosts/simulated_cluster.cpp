@@ -69,6 +69,7 @@ std::optional<steps::recorder::place> simulated_cluster::running_place() const {
 
 void simulated_cluster::connect(const std::vector<participant*>& clients) {
   std::vector<participant*> all;
+  all.reserve(hosts.size());
   for (auto& host : hosts)
     all.push_back(host.get());
   all.insert(all.end(), clients.begin(), clients.end());

@@ -56,7 +56,7 @@ void print_failure(const run_options& options, const run_result& result) {
 class child {
 public:
   template <class Do>
-  explicit child(Do work) {
+  explicit child(const Do& work) {
     int ends[2];
     std::fflush(stdout);
     if (::pipe(ends) != 0 || (process_ = ::fork()) < 0) {
@@ -161,6 +161,7 @@ public:
   std::optional<failure> wait() {
     while (!workers_.empty()) {
       std::vector<pollfd> waits;
+      waits.reserve(workers_.size());
       for (auto& worker : workers_)
         waits.push_back({worker.process->pipe(), POLLIN, 0});
       ::poll(waits.data(), waits.size(), 1000);

@@ -65,6 +65,7 @@ public:
     }
     connect(all);
     std::vector<simulated_host*> targets;
+    targets.reserve(hosts.size());
     for (auto& host : hosts)
       targets.push_back(host.get());
     nemesis_ = std::make_unique<nemesis>(context, targets, hosts.size() + all.size());

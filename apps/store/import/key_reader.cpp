@@ -139,7 +139,7 @@ void key_reader::read_content(scanned_key& key) {
   std::string cursor = "0";
   do {
     size_t count = 0;
-    auto page = fetch_page([&](size_t wanted, auto on_reply) { request_page(key, cursor, wanted, on_reply); }, count);
+    auto page = fetch_page([&](size_t wanted, auto on_reply) { request_page(key, cursor, wanted, std::move(on_reply)); }, count);
     if (page.is_nil)
       key.type = "none";
     else

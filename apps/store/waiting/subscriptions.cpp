@@ -73,6 +73,7 @@ size_t subscriptions::count_of(uint64_t client, channel_kind kind) const {
 
 std::vector<uint64_t> subscriptions::clients() const {
   std::vector<uint64_t> all;
+  all.reserve(clients_.size());
   for (auto& [client, names] : clients_)
     all.push_back(client);
   std::sort(all.begin(), all.end());

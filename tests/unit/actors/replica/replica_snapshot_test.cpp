@@ -106,7 +106,7 @@ TEST_CASE_FIXTURE(snapshot_fixture,
   CHECK(number("snapshots taken") == 0);
   decide_below(8);
   CHECK(number("snapshots taken") == 1);
-  auto first = disk.files().list("/data/replica")->at(0);
+  CHECK_FALSE(disk.files().list("/data/replica")->empty());
   CHECK(number("durable below") == 1);
   decide_below(20);
   CHECK(number("snapshots taken") >= 2);

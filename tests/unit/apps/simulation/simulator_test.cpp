@@ -27,7 +27,7 @@ std::string traced(const run_options& options, const registry& known = test::wit
   REQUIRE(file);
   run(options, known, {true, file});
   std::string text(static_cast<size_t>(std::ftell(file)), '\0');
-  std::rewind(file);
+  REQUIRE(std::fseek(file, 0, SEEK_SET) == 0);
   CHECK(std::fread(text.data(), 1, text.size(), file) == text.size());
   std::fclose(file);
   return text;

@@ -17,7 +17,7 @@ std::vector<uint64_t> encoded(record_number sequence, record_number durable, con
   auto header = header_of(sequence, durable, record_kind::pvalue, content, token);
   std::vector<uint64_t> words(record_bytes(content) / sizeof(uint64_t));
   std::memcpy(words.data(), &header, record_header_bytes);
-  std::memcpy(words.data() + record_header_bytes / sizeof(uint64_t), content->words().data(), content->size_bytes());
+  std::memcpy(reinterpret_cast<char*>(words.data()) + record_header_bytes, content->words().data(), content->size_bytes());
   return words;
 }
 
