@@ -25,6 +25,7 @@ target_link_libraries(unit-tests PRIVATE synod_simulation synod_control nlohmann
 target_compile_definitions(unit-tests PRIVATE DOCTEST_CONFIG_SUPER_FAST_ASSERTS) # An exception in an assertion ends its test case.
 synod_unoptimized(unit-tests)
 synod_link_first(unit-tests ${simulator_libraries})
+target_link_options(unit-tests PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/own-symbols.map)
 set(timeout 900)
 if(CMAKE_CROSSCOMPILING_EMULATOR) # QEMU is slow, does not pass on the counters of TCP_INFO, and ignores MADV_DONTFORK.
   set(timeout 3600)
