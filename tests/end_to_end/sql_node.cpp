@@ -112,6 +112,7 @@ public:
   void stop() {
     is_stopping_ = true;
     running_.wait();
+    std::lock_guard guard{mutex_}; // The thread sanitizer does not see into the wait of a latch.
     std::ranges::sort(latencies_ms_);
     auto quantile = [&](size_t percent) { return latencies_ms_.at((latencies_ms_.size() - 1) * percent / 100); };
     fmt::print(
