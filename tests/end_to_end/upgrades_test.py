@@ -61,7 +61,7 @@ def test_nodes_can_go_back_until_the_version_is_raised():
         cluster.kill("c")
         refused(cluster, "node c does not answer", "raise-version")
         cluster.start("c")
-        assert change(cluster, "raise-version").startswith("version 2 (rules 2) is in use"), "the version rises"
+        assert change(cluster, "raise-version").startswith("version 2 (rules 3) is in use"), "the version rises"
         assert "already in use" in change(cluster, "raise-version"), "the command can be repeated"
         assert reply(cluster, "a", "ORDER", 7) == 7 and totals(cluster) == [7, 7, 7], "all replicas perform ORDER"
 

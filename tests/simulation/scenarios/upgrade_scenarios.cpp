@@ -108,7 +108,7 @@ void old_release_joins(scripted_cluster& cluster) {
   constexpr node d = 3;
   cluster.host(d).installed = earlier;
   cluster.join();
-  cluster.ctl_fails("apply d", "node d supports up to version 1 (rules 2), but version 2 (rules 2) is in use");
+  cluster.ctl_fails("apply d", "node d supports up to version 1 (rules 3), but version 2 (rules 3) is in use");
   install(cluster, later, {d});
   cluster.ctl("apply d");
   cluster.expect(d, "TOTAL", "7");
