@@ -1,6 +1,7 @@
 #include "synod/apps/sqlite/database.hpp"
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/hosting/own_process.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
 #include "synod/apps/sqlite/checkpoints.hpp"
 #include "synod/apps/sqlite/dump.hpp"
@@ -391,8 +392,10 @@ private:
 };
 
 database::database(database_options options) : options_{std::move(options)} {
-  // SQLite's statistics make each allocation of all threads take one lock. The call has no effect once SQLite is in use.
-  [[maybe_unused]] static const auto code = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+  // SQLite's statistics make each allocation of all threads take one lock, but a host needs them for its limit on the heap.
+  if (is_own_process) {
+    [[maybe_unused]] static const auto code = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); // No effect once SQLite is in use.
+  }
 }
 
 database::~database() = default;

@@ -19,6 +19,7 @@
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/hosting/own_process.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
 #include "synod/actors/transport/socket_server.hpp"
 #include "synod/messages/versions.hpp"
@@ -428,6 +429,7 @@ int internal::node_program::run(int argc, char** argv) const try {
   hold_standard_descriptors();
   choose_error_format(argc, argv);
   report_crashes();
+  is_own_process = !serve;
   const embedding reader{known, described, {}, nullptr};
   node_program_options options;
   if (auto problem = parse_options(options, cluster_file_help(reader.known()), argc, argv))
@@ -481,6 +483,7 @@ int run_dev(const registry& known, int argc, char** argv) try {
   hold_standard_descriptors();
   choose_error_format(argc, argv);
   report_crashes();
+  is_own_process = true;
   dev_program_options options;
   if (auto problem = parse_options(options, argc, argv))
     return report_error(problem);
