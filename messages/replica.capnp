@@ -82,6 +82,13 @@ struct StateDigest {
   digest @3 :UInt64;
   quarantined @4 :Bool;      # a majority of all replicas had another digest
   failedWrites @5 :FailedWrites; # not stored
+  conversion @6 :Conversion; # not stored
+  enum Conversion {
+    # Replicas convert the files of their databases one after the other (conversion_turns.hpp).
+    none @0;
+    wanted @1;               # the replica waits for its turn
+    unavailable @2;          # the replica converts, loads or catches up, so no other one may start
+  }
 }
 
 struct FailedWrites {

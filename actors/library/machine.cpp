@@ -186,6 +186,7 @@ public:
     uncommitted_.clear();
   }
   bool wants_commit() const override { return functions_.wants_commit && functions_.wants_commit(state_.get()); }
+  storage_format* file_format() override { return functions_.file_format ? functions_.file_format(state_.get()) : nullptr; }
   void close() override {
     state_ = functions_.make();
     uncommitted_.clear();

@@ -237,6 +237,7 @@ protected:
     bool (*wants_commit)(const void* state) = nullptr;                                                     // may stay null
     void (*open_reader)(void* state, const std::filesystem::path& directory, std::chrono::milliseconds waited) = nullptr;
     std::vector<registered_function> (*registered_functions)(const void* state) = nullptr; // may stay null
+    storage_format* (*file_format)(void* state) = nullptr;                                 // may stay null
     storage_engine (*engine)(const void* state) = nullptr;                                 // may stay null
   };
 
@@ -341,6 +342,8 @@ public:
       state_.failure = [](const void* state) { return of(state).failure(); };
       if constexpr (requires(const State& state) { state.wants_commit(); })
         state_.wants_commit = [](const void* state) { return of(state).wants_commit(); };
+      if constexpr (requires(State& state) { static_cast<storage_format*>(state.synod_file_format()); })
+        state_.file_format = [](void* state) { return of(state).synod_file_format(); };
       if constexpr (internal::has_engine<State>)
         state_.engine = [](const void* state) { return of(state).engine(); };
       if constexpr (requires(const State& state) { state.registered_functions(); })

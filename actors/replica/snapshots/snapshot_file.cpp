@@ -3,6 +3,7 @@
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/machine/storage_format.hpp"
 #include "synod/actors/role/records/record_window.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
 
@@ -155,6 +156,8 @@ private:
   void restore_machine() try {
     const machine_call named{"restore", into_->slot_out};
     into_->machine.use_hash_key(into_->key_for_hashes);
+    if (auto* storage = into_->machine.traits().storage; auto* format = storage ? storage->file_format() : nullptr)
+      format->use_rules(into_->version.rules);
     into_->machine->restore([this] { return next_chunk(); }, into_->machine_version());
   } catch (const std::bad_alloc&) {
     throw;

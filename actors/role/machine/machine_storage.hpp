@@ -12,11 +12,14 @@
 namespace synod {
 
 class state_machine;
+class storage_format;
 
 /// An error of one replica's storage, which the other replicas need not have.
 struct storage_failure {
   std::string text;
   bool is_damage = false; ///< the stored data is unusable, so the replica must fetch the state of another one
+  /// A read has failed, so the data may be intact. The replica fetches another state only while its files stay unreadable.
+  bool is_unreadable = false;
 };
 
 /// A library whose versions may compute different results. The cluster lets only one version perform writes, and a replica with
@@ -37,6 +40,8 @@ struct storage_engine {
 /// - The constructor opens nothing, because nodes also create spare objects.
 /// - `restore` fills a directory that was opened empty. It may store parts of the data before the next `commit`.
 /// - `begin_snapshot` follows a `commit`. Its source must read that commit, while later commands and commits run.
+/// - Each failed write or sync is a `failure`, also in the background. Linux then marks the pages clean, so a later sync succeeds,
+///   and reads return what the disk lacks. `open` must therefore write each unsynced file again before it trusts that file.
 /// - If the state machine stops writes (`machine_attempt`), further commands may have run between these two calls.
 class machine_storage {
 public:
@@ -54,8 +59,12 @@ public:
   /// Releases the directory without a commit, also after a failure. `open` may follow, with another directory.
   virtual void close() = 0;
   /// Returns the first failure since `open`, or `nullopt`. The replica asks after each call, before it uses the result, and stops
-  /// its node after a failure. A query should report only damage or lost changes, because its client repeats it at other nodes.
+  /// its node after a failure. A query should report only faults of the stored data, because its client repeats it elsewhere.
   virtual std::optional<storage_failure> failure() const = 0;
+  /// \cond
+  /// Returns null unless the database is part of Synod. The result is valid until `close`.
+  virtual storage_format* file_format() { return nullptr; }
+  /// \endcond
 
 protected:
   ~machine_storage() = default;
