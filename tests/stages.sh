@@ -53,7 +53,11 @@ stage_default() {
   build release synod-{node,dev,ctl,bench,sim} counter scheduler submit hiredis-client orders-node sql-node && overlap release default_cases default_ctest
 }
 
-stage_lint() { (enter_npm_directory lint black pyflakes3 shellcheck) && tests/lint/check; }
+stage_lint() {
+  local status=0
+  (enter_npm_directory lint black mypy pyflakes3 shellcheck) && tests/lint/check || status=1
+  prepare_sources separate && tests/tools/tidy --new build/separate && return $status
+}
 
 stage_manual() { tests/end_to_end/manual; }
 

@@ -48,7 +48,7 @@ jobs:
       - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git zstd
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # The stage upgrade builds the commit of the latest release.
+          fetch-depth: 0 # The stage upgrade builds the latest release, and the history shows which files are new.
       - uses: actions/cache@v4
         with:
           path: ${{ env.CCACHE_DIR }}
