@@ -230,7 +230,9 @@ bool replica::proposes() const {
 /// Proposes the queued requests, or forwards them to the replica that proposes (section 4.4).
 void replica::send_requests() {
   if (proposes())
-    return propose();
+    propose();
+  if (proposes()) // In the configuration of the new slot_in, the leader's node may have a replica.
+    return;
   requests_.hold_writes(false);
   for (auto* next = requests_.next(); next && forward(*next); next = requests_.next())
     requests_.take(0, clock().now());

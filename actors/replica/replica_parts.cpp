@@ -1,6 +1,7 @@
 // Part of class replica: sends the messages, and runs the timers, that its parts ask for.
 #include "synod/actors/replica/replica.hpp"
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/hosting/send_watch.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/spdlog.h>
@@ -109,7 +110,14 @@ void replica::on_probe(const message<schema::Probe>& probe) {
   operation_writer no_keys;
   no_keys.versions({});
   no_keys.write(query->initOperations());
-  reads_.on_query(query.finish(), current_sender(), environment_->boot_clock());
+  auto read = [this, query = query.finish(), node = current_sender(), now = environment_->boot_clock()](const caf::error&) {
+    reads_.on_query(query, node, now);
+  };
+  if (options_.lease.count() == 0)
+    return read({});
+  // The answer must cover all writes until now, but the probe may have waited. A `Leased` that is still in the mailbox can
+  // announce a slot that another replica has acknowledged. So the read enters the mailbox again, after that message.
+  disk::completion{caf::actor_cast<caf::actor>(this), read}.notify({});
 }
 
 void replica::on_leased(const message<schema::Leased>& lease) {
@@ -649,7 +657,10 @@ void replica::check_no_work_is_left(time_point start) {
                                                             {"the timer", wakes_at_.time_since_epoch().count()}});
   };
   auto before = figures();
+  send_watch sent;
   do_possible_work();
+  check_invariant(!sent.first(), "no work is left", "a second attempt has sent {} at slot_out {}", sent.first().value_or(""),
+                  slot_out());
   for (size_t i = 0; auto [name, value] : figures())
     check_invariant(value == before[i++].second, "no work is left", "a second attempt has changed {} at slot_out {}", name,
                     slot_out());

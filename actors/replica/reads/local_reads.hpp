@@ -11,8 +11,8 @@ namespace synod {
 
 /// A single client of the replica's node may read without a round. This class says how old the results of that *reader* can be.
 ///
-/// A node's probe is a linearizable read. Once it is answered, the state has every write that was acknowledged before the probe
-/// arrived. A later state of this process is never older (R4), so the proof also holds after a fetched snapshot.
+/// A node's probe is a linearizable read. Once it is answered, the state has every write that was acknowledged before the replica
+/// handled the probe. A later state of this process is never older (R4), so the proof also holds after a fetched snapshot.
 ///
 /// A new process has no proof. Its snapshot may lack slots that the previous process has shown, so it refuses local reads.
 class local_reads {
@@ -26,7 +26,7 @@ public:
   }
   const client& reader() const { return reader_; }
 
-  /// `arrived` is the boot clock's time at the arrival of the probe. The time of the answer would prove nothing.
+  /// `arrived` is the boot clock's time when the replica handled the probe. The time of the answer would prove nothing.
   void on_probe_answered(std::chrono::nanoseconds arrived) { proven_ = std::max(arrived, proven_.value_or(arrived)); }
   std::optional<std::chrono::nanoseconds> proven() const { return proven_; }
 

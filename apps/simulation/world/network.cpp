@@ -2,6 +2,7 @@
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/message_types.hpp"
+#include "synod/actors/role/hosting/send_watch.hpp"
 
 #include <algorithm>
 
@@ -76,6 +77,7 @@ public:
   uint32_t process_of_target() const { return connection_.ends[1 - side_]; }
 
   void enqueue(caf::mailbox_element_ptr what, caf::execution_unit*) override {
+    send_watch::note(*what);
     if (what->sender && what->mid.is_request())
       requests_[{what->sender->id(), what->mid.response_id().integer_value()}] = what->sender;
     if (target_)

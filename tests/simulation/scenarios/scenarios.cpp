@@ -10,7 +10,7 @@ std::span<const scenario> all_scenarios() {
           restore_scenarios(),   upgrade_scenarios(),      health_scenarios(),     sentinel_scenarios(), slow_scenarios(),
           cut_scenarios(),       queue_scenarios(),        script_scenarios(),     overload_scenarios(), rare_scenarios(),
           bootstrap_scenarios(), replacement_scenarios(),  damage_scenarios(),     restart_scenarios(),  storage_scenarios(),
-          lag_scenarios(),       interruption_scenarios(), preference_scenarios(), relay_scenarios()})
+          lag_scenarios(),       interruption_scenarios(), preference_scenarios(), relay_scenarios(),    ordering_scenarios()})
       found.insert(found.end(), part.begin(), part.end());
     return found;
   }();

@@ -19,6 +19,7 @@ std::span<const scenario> interruption_scenarios();
 std::span<const scenario> lag_scenarios();
 std::span<const scenario> limit_scenarios();
 std::span<const scenario> member_scenarios();
+std::span<const scenario> ordering_scenarios();
 std::span<const scenario> overload_scenarios();
 std::span<const scenario> preference_scenarios();
 std::span<const scenario> queue_scenarios();
