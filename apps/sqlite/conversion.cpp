@@ -3,6 +3,7 @@
 #include "synod/actors/library/embedding/backup_files.hpp"
 #include "synod/apps/sqlite/database.hpp"
 #include "synod/apps/sqlite/dump.hpp"
+#include "synod/apps/sqlite/dump_text.hpp"
 #include "synod/apps/sqlite/statements.hpp"
 #include "synod/apps/sqlite/statistics.hpp"
 #include "synod/apps/sqlite/tables.hpp"
@@ -92,8 +93,7 @@ bool is_database_file(const fs::path& source) {
 
 /// A `.dump` fills sqlite_sequence even if no table with AUTOINCREMENT is left. Only such a table can create it.
 void create_sequences_for(std::string_view sql, const connection& to) {
-  if (take_token(sql).is_any({"insert", "delete"}) && take_token(sql).is_any({"into", "from"})
-      && token{take_token(sql).content()}.is("sqlite_sequence")
+  if (table_filled_by(sql) == "sqlite_sequence"
       && to.number("SELECT count(*) FROM sqlite_schema WHERE name = 'sqlite_sequence'") == 0)
     to.execute(fmt::format("CREATE TABLE {0}(id INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE {0}",
                            std::string{reserved_prefix} + "_counter"));
@@ -103,10 +103,7 @@ void create_sequences_for(std::string_view sql, const connection& to) {
 /// from any check of its text, so this replaces the tokenizer by one that counts its options first.
 void guard_trigram(const connection& in) {
   static thread_local fts5_tokenizer original;
-  fts5_api* api = nullptr;
-  auto ask = in.prepare("SELECT fts5(?)");
-  sqlite3_bind_pointer(ask.get(), 1, static_cast<void*>(&api), "fts5_api_ptr", nullptr);
-  sqlite3_step(ask.get());
+  auto* api = fts5_api_of(in);
   void* context = nullptr;
   if (!api || api->xFindTokenizer(api, "trigram", &context, &original) != SQLITE_OK)
     return;
@@ -146,6 +143,8 @@ void run_sql_file(const fs::path& source, const fs::path& target, const database
   add_functions(to, options);
   guard_trigram(to);
   add_empty_modules(to);
+  search_guard searches{to};
+  searches.start_statement(search_guard::checks::crashes);
   to.configure(SQLITE_DBCONFIG_DEFENSIVE, false);
   sqlite3_limit(to.get(), SQLITE_LIMIT_ATTACHED, 0);
   to.execute("PRAGMA synchronous = OFF");
@@ -162,6 +161,13 @@ void run_sql_file(const fs::path& source, const fs::path& target, const database
       return 1;
     }
   };
+  auto run = [&, keeps_unistr = has_function(options, "unistr")](std::string_view text) {
+    auto plain = with_plain_values(text, keeps_unistr);
+    std::string_view rest = plain;
+    if (table_filled_by(rest) == "sqlite_stat4") // Only some builds have that table, and no backup does.
+      skip_statement(rest);
+    to.execute(std::string{rest});
+  };
   constexpr int instructions_per_check = 1'000'000;
   sqlite3_progress_handler(
     to.get(), instructions_per_check, [](void* check) { return (*static_cast<std::function<int()>*>(check))(); }, &must_stop);
@@ -177,10 +183,10 @@ void run_sql_file(const fs::path& source, const fs::path& target, const database
       sql += line + '\n';
       if (line.find(';') != line.npos && sqlite3_complete(sql.c_str())) {
         create_sequences_for(sql, to);
-        to.execute(std::exchange(sql, {}));
+        run(std::exchange(sql, {}));
       }
     }
-    to.execute(sql);
+    run(sql);
   } catch (const native_error& why) {
     fail(why.what());
   }

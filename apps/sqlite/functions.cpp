@@ -1,5 +1,9 @@
 #include "synod/apps/sqlite/functions.hpp"
 
+#include "synod/apps/sqlite/tokens.hpp"
+
+#include <algorithm>
+
 namespace synod::sqlite {
 
 namespace {
@@ -74,6 +78,10 @@ void add_functions(const connection& to, const database_options& options, uint16
     if (added.first.version <= version)
       check(added.name,
             sqlite3_create_collation(to.get(), added.name.c_str(), SQLITE_UTF8, const_cast<collation*>(&added), call_collation));
+}
+
+bool has_function(const database_options& options, std::string_view name) {
+  return std::ranges::any_of(options.functions, [&](auto& own) { return token{own.name}.is(name); });
 }
 
 void ignore_missing_collations(const connection& in) {

@@ -81,8 +81,12 @@ bool is_schema_table(std::string_view name) {
   return name == "sqlite_master" || name == "sqlite_schema" || name.starts_with("sqlite_temp_");
 }
 
+sql_error refusal_error(std::string_view why) {
+  return sql_error{"the statement is refused: " + std::string{why}, SQLITE_AUTH};
+}
+
 void throw_refusal(const std::string& why) {
-  throw sql_error{"the statement is refused: " + why, SQLITE_AUTH};
+  throw refusal_error(why);
 }
 
 void check_text(std::string_view sql) {
@@ -110,7 +114,7 @@ rules::scope::scope(rules& applied, findings& found, token verb, bool may_write,
   rules_.checked_.emplace(checked_statement{found, verb, may_write, of});
 }
 
-rules::rules(connection& checked) : known_pragmas_{checked.rows<std::string>("PRAGMA pragma_list")} {
+rules::rules(connection& checked) : searches{checked}, known_pragmas_{checked.rows<std::string>("PRAGMA pragma_list")} {
   auto* handle = checked.get();
   replace_functions(handle);
   auto authorizer = [](void* self, int action, const char* first, const char* second, const char* schema, const char* trigger) {

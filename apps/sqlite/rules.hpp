@@ -3,6 +3,7 @@
 
 #include "synod/actors/library/machine.hpp"
 #include "synod/apps/sqlite/connection.hpp"
+#include "synod/apps/sqlite/search_guard.hpp"
 #include "synod/apps/sqlite/tokens.hpp"
 
 #include <set>
@@ -15,6 +16,7 @@ constexpr size_t max_chain_length = 1000;
 /// Synod's own tables start with this text, which no name in a user's statement may do.
 constexpr std::string_view reserved_prefix = "synod_internal";
 
+sql_error refusal_error(std::string_view why);
 [[noreturn]] void throw_refusal(const std::string& why);
 
 /// Throws `sql_error` if the text has too many SELECTs, a reserved name or a zero byte. An authorizer sees neither the parent of
@@ -59,7 +61,7 @@ public:
   /// must not affect the findings.
   enum class phase { compiling, running };
 
-  /// `checked` must outlive this object, and must not be used afterwards.
+  /// `checked` must have no transaction. It must outlive this object, and must not be used afterwards.
   explicit rules(connection& checked);
 
   /// Applies the rules while it lives. Without such an object, statements are Synod's own.
@@ -78,6 +80,7 @@ public:
   bool is_in_statement() const { return checked_.has_value(); }
 
   step* random_source = nullptr; ///< null outside of commands and queries
+  search_guard searches;
 
 private:
   struct checked_statement {

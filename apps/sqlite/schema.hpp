@@ -34,7 +34,8 @@ void load_search_options(const connection& in, const std::string& table);
 /// Throws `sql_error` if FTS5 would read SQLite's own tables, or if a trigger would set its options or watch its shadow tables.
 void check_search_tables(const connection& in);
 
-/// Returns whether a statement reads a virtual table, or has a join that could hide such a read from the authorizer.
+/// Returns whether a statement reads a virtual table, or has a join that could hide such a read from the authorizer. Only rules 1
+/// and 2 need this.
 bool may_read_search_table(const connection& in, const tokens& sql, const rules::findings& found);
 
 /// Throws `sql_error` if a view needs a chain of more than `max_chain_length` SELECTs.

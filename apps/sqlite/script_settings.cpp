@@ -1,5 +1,6 @@
 #include "synod/apps/sqlite/script_settings.hpp"
 
+#include "synod/apps/sqlite/schema.hpp"
 #include "synod/apps/sqlite/tables.hpp"
 
 #include <cstdlib>
@@ -66,10 +67,22 @@ void script_settings::check_foreign_keys(bool may_be_miscounted) const {
         SQLITE_CONSTRAINT_FOREIGNKEY};
     in_.execute("PRAGMA defer_foreign_keys = OFF");
   }
+  if (has_foreign_keys_)
+    check_renamed_tables();
   if (may_be_miscounted && counts_violations() && find_orphans(in_).empty())
     forget_violations();
   if (counts_violations()) // The next commit would fail on every replica.
     throw sql_error{"FOREIGN KEY constraint failed", SQLITE_CONSTRAINT_FOREIGNKEY};
+}
+
+// Foreign keys follow a renamed parent. Empty children have no orphans after its drop, but each later insert would fail.
+void script_settings::check_renamed_tables() const {
+  for (auto& name : renamed_tables_)
+    if (in_.rows<int>("SELECT 1 FROM main.sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE", name).empty()
+        && is_parent(in_, name))
+      throw_refusal(
+        "foreign keys have followed a table to its new name " + name
+        + ", which was then dropped; put PRAGMA foreign_keys = OFF and PRAGMA legacy_alter_table = ON before the script");
 }
 
 bool script_settings::counts_violations() const {
@@ -98,6 +111,7 @@ void script_settings::forget_violations() const {
 
 bool script_settings::reset() {
   may_enforce_ = true;
+  renamed_tables_.clear();
   if (!std::exchange(is_changed_, false))
     return false;
   enforces_ = has_foreign_keys_;

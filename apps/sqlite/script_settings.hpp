@@ -23,6 +23,9 @@ public:
   void without_foreign_keys(const std::function<void()>& drop);
   /// Call it when a parent table was dropped, or when a foreign key may have become usable.
   void note_possible_orphans();
+  /// Call it with the new name of a table, in lower case. The command then fails if it drops that table while children refer to
+  /// it.
+  void note_renamed_table(std::string name) { renamed_tables_.insert(std::move(name)); }
 
   /// Call it at the end of a successful command. Throws `sql_error` if a foreign key is violated.
   /// `may_be_miscounted`: a dropped table may have had the violations that SQLite has counted.
@@ -33,6 +36,7 @@ public:
 private:
   void enforce(bool is_on);
   void defer_foreign_keys();
+  void check_renamed_tables() const;
   bool counts_violations() const;
   void forget_violations() const;
 
@@ -43,6 +47,7 @@ private:
   bool wants_deferral_ = false;
   bool may_have_orphans_ = false;
   bool is_changed_ = true;
+  std::set<std::string> renamed_tables_;
 };
 
 } // namespace synod::sqlite

@@ -1,5 +1,6 @@
 #include "synod/apps/sqlite/statements.hpp"
 
+#include "synod/apps/sqlite/dump_text.hpp"
 #include "synod/apps/sqlite/statistics.hpp"
 #include "synod/apps/sqlite/tables.hpp"
 
@@ -19,9 +20,12 @@ size_t bytes_of(row_view row) {
   return bytes;
 }
 
-void pass_rows(statement& running, const rules::findings& found, const statements::row_handler& on_row) {
+void pass_rows(statement& running, const rules::findings& found, const search_guard& searches,
+               const statements::row_handler& on_row) {
   size_t bytes = 0;
   while (auto row = running.next()) {
+    if (auto why = searches.refusal(); !why.empty())
+      throw refusal_error(why);
     if (!on_row || found.uses_highest_rowid)
       continue;
     if (bytes += bytes_of(*row); bytes > statements::max_result_bytes)
@@ -33,8 +37,8 @@ void pass_rows(statement& running, const rules::findings& found, const statement
 
 /// A `.dump` has such statements after an ANALYZE.
 bool writes_statistics(std::string_view sql) {
-  return take_token(sql).is_any({"insert", "delete"}) && take_token(sql).is_any({"into", "from"})
-         && token{take_token(sql).content()}.is_any({"sqlite_stat1", "sqlite_stat4"});
+  auto table = table_filled_by(sql);
+  return table == "sqlite_stat1" || table == "sqlite_stat4";
 }
 
 bool may_change_keys(std::string_view sql) {
@@ -48,17 +52,14 @@ size_t count_negations(std::string_view text) {
   return count;
 }
 
-/// FTS5 of SQLite 3.40 recurses for each NOT of a search text, and 100,000 overflow the stack. Applications often pass on the
-/// texts of their own users.
-bool may_overflow_search(std::string_view sql, row_view values) {
-  constexpr size_t max_negations = 10'000;
+bool has_many_negations(std::string_view sql, row_view values) {
   auto count = count_negations(sql);
   for (auto& one : values)
     if (auto* text = std::get_if<std::string_view>(&one))
       count += count_negations(*text);
     else if (auto* bytes = std::get_if<std::span<const uint8_t>>(&one))
       count += count_negations({reinterpret_cast<const char*>(bytes->data()), bytes->size()});
-  return count > max_negations;
+  return count > search_guard::max_negations;
 }
 
 constexpr size_t max_noted_sql_bytes = 1024;
@@ -78,6 +79,8 @@ statements::statements(const connection& in, rules& checks, const database_optio
 void statements::use_version(uint16_t version, uint16_t rules_version) {
   if (std::exchange(rules_version_, rules_version) != rules_version) // It may also fall, because a redo repeats earlier writes.
     cache_.clear();
+  if (rules_version >= 3 && !json_aggregates_)
+    json_aggregates_.emplace(connection_, options_);
   if (version <= version_)
     return;
   add_functions(connection_, options_, version_ = version);
@@ -97,13 +100,13 @@ int64_t statements::run(std::string_view sql, row_view values, bool may_write, c
     if (may_write)
       latest_sql_ = text.substr(0, max_noted_sql_bytes);
   };
-  if (auto cached = cache_.find(sql); cached != cache_.end() && !(has_search_tables_ && may_overflow_search(sql, values))) {
+  if (auto cached = cache_.find(sql); cached != cache_.end() && !may_overflow_search(sql, values)) {
     begin_statement(sql);
     run_compiled(cached->second, with);
     return with.changes;
   }
-  check_text(sql);
-  const std::string terminated{sql};
+  const auto terminated = rules_version_ >= 3 ? with_plain_values(sql, has_function(options_, "unistr")) : std::string{sql};
+  check_text(terminated);
   std::string_view script = terminated;
   for (auto is_first = true; (with.verb = find_statement(script)); is_first = false) {
     with.found = {};
@@ -129,9 +132,8 @@ bool statements::skip_first(std::string_view& script, const call& with) {
       fail_command(std::make_exception_ptr(error));
     throw error;
   }
-  if (writes_statistics(script)) {
-    while (!script.empty() && !take_token(script).is(";")) {
-    }
+  if (writes_statistics(script) || (rules_version_ >= 3 && with.may_write && prepares_sequences(script))) {
+    skip_statement(script);
     return true;
   }
   if (!with.verb.is_any({"begin", "commit", "end", "vacuum", "analyze"}))
@@ -149,6 +151,17 @@ bool statements::skip_first(std::string_view& script, const call& with) {
     cache_.clear();
   }
   return true;
+}
+
+/// Rules 1 and 2 guess this from the text and the parameters. Later rules leave it to the `search_guard`.
+bool statements::may_overflow_search(std::string_view sql, row_view values) const {
+  return rules_version_ < 3 && has_search_tables_ && has_many_negations(sql, values);
+}
+
+/// Under rules 1 and 2, a write must not be refused for its depth, because it may succeed on a replica of an earlier release.
+search_guard::checks statements::search_checks(const call& with) const {
+  using enum search_guard::checks;
+  return rules_version_ >= 3 ? all : with.may_write ? none : crashes;
 }
 
 void statements::note_transaction(bool is_begin) {
@@ -180,7 +193,7 @@ statement statements::run_first(std::string_view& script, call& with) {
     cache_.clear();
     return statement{nullptr};
   }
-  if (has_search_tables_ && may_overflow_search(sql, with.values) && may_read_search_table(connection_, tokens{sql}, with.found))
+  if (may_overflow_search(sql, with.values) && may_read_search_table(connection_, tokens{sql}, with.found))
     throw_refusal("it reads a table of FTS5, and has NOT more than 10000 times, which could overflow the stack");
   if (!with.found.updates.empty())
     (replace_check_ ? *replace_check_ : replace_check_.emplace(connection_)).check(sql, with.found);
@@ -204,12 +217,19 @@ void statements::run_compiled(statement& compiled, call& with) {
   std::optional<recursion_budget> budget;
   if (with.may_write && with.found.is_recursive && has_recursion_budget()) // A query has its limit on time.
     budget.emplace(connection_, max_steps_);
+  std::exception_ptr refused_search;
   auto note_end = [&] {
     compiled.reset();
+    if (auto why = rules_.searches.refusal(); !why.empty())
+      refused_search = std::make_exception_ptr(refusal_error(why));
+    rules_.searches.start_statement(search_guard::checks::none);
+    if (refused_search && with.may_write) // The statement may have stored a local value.
+      late_error_ = refused_search;
     if (with.found.uses_highest_rowid)
       late_error_ = std::make_exception_ptr(
         sql_error{"the rowid 9223372036854775807 is refused, because SQLite would pick the next ones at random", SQLITE_AUTH});
   };
+  rules_.searches.start_statement(search_checks(with));
   try {
     compiled.bind(with.values);
     under_rules(with, rules::phase::running, [&] { run_to_end(compiled, with, budget); });
@@ -225,6 +245,8 @@ void statements::run_compiled(statement& compiled, call& with) {
   note_end();
   if (late_error_)
     std::rethrow_exception(late_error_);
+  if (refused_search)
+    std::rethrow_exception(refused_search);
   // After any other statement, SQLite would report the count of an earlier command.
   auto has_count = !sqlite3_stmt_readonly(compiled.get()) && sqlite3_total_changes64(handle) != changes_before;
   with.changes = has_count ? sqlite3_changes64(handle) : 0;
@@ -232,10 +254,10 @@ void statements::run_compiled(statement& compiled, call& with) {
 
 /// A write with RETURNING has made all its changes before its first row, but it must still end within a step. A reset would make
 /// FTS5 flush outside of one, which fails on a connection that has not compiled FTS5's own statements.
-void statements::run_to_end(statement& compiled, const call& with, std::optional<recursion_budget>& budget) {
+void statements::run_to_end(statement& compiled, const call& with, std::optional<recursion_budget>& budget) const {
   std::exception_ptr thrown;
   try {
-    pass_rows(compiled, with.found, with.on_row);
+    pass_rows(compiled, with.found, rules_.searches, with.on_row);
   } catch (const native_error&) {
     throw;
   } catch (...) {
@@ -318,6 +340,8 @@ void statements::check_schema(const tokens& sql, const std::string& table) try {
       settings_.note_possible_orphans();
     return;
   }
+  if (sql[0].is("alter") && sql[sql.size() - 3].is("rename") && sql[sql.size() - 2].is("to") && rules_version_ >= 3)
+    settings_.note_renamed_table(sql[sql.size() - 1].name());
   check_temporary_schema(connection_);
   if (!table.empty() && sql.has({"select"}))
     check_column_names(connection_, table);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/apps/sqlite/json_aggregates.hpp"
 #include "synod/apps/sqlite/options.hpp"
 #include "synod/apps/sqlite/recursion_budget.hpp"
 #include "synod/apps/sqlite/schema.hpp"
@@ -70,7 +71,9 @@ private:
   statement run_first(std::string_view& script, call& with);
   void change_schema(std::string_view& script, call& with);
   void run_compiled(statement& compiled, call& with);
-  static void run_to_end(statement& compiled, const call& with, std::optional<recursion_budget>& budget);
+  void run_to_end(statement& compiled, const call& with, std::optional<recursion_budget>& budget) const;
+  bool may_overflow_search(std::string_view sql, row_view values) const;
+  search_guard::checks search_checks(const call& with) const;
   template <class Use>
   auto under_rules(call& with, rules::phase of, Use use);
   void check_compiled(const statement& compiled, const call& with) const;
@@ -86,8 +89,9 @@ private:
   uint16_t version_ = 0;
   uint16_t rules_version_ = 1;
   checked_printf printf_{connection_};
+  std::optional<json_aggregates> json_aggregates_; // from rules 3 on
 
-  // These three are valid until the schema changes. A cached statement is checked again only for a long search text.
+  // These three are valid until the schema changes. A cached statement is checked again only if `may_overflow_search`.
   std::map<std::string, statement, std::less<>> cache_;
   std::optional<replace_check> replace_check_;
   bool has_search_tables_ = false;

@@ -97,6 +97,11 @@ token find_statement(std::string_view& sql) {
   return first;
 }
 
+void skip_statement(std::string_view& sql) {
+  while (!sql.empty() && !take_token(sql).is(";")) {
+  }
+}
+
 tokens::tokens(std::string_view sql) {
   while (auto next = take_token(sql))
     if (!next.is(";"))

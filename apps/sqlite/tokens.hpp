@@ -25,6 +25,8 @@ struct token {
 token take_token(std::string_view& sql);
 /// Removes spaces, comments and semicolons from the start of `sql`. Returns the next token, which stays.
 token find_statement(std::string_view& sql);
+/// Removes everything up to the first semicolon from `sql`, including that one.
+void skip_statement(std::string_view& sql);
 
 /// The tokens of a text, without semicolons. The text must outlive this object.
 class tokens {

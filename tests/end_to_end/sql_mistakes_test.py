@@ -373,3 +373,36 @@ def test_local_time_is_equal_on_a_host_in_another_zone(serving):
     cluster.environment = {"c": {"TZ": "JST-9"}}
     serving(cluster).sql("a", "CREATE TABLE t(at DEFAULT (datetime('now', 'localtime'))); INSERT INTO t DEFAULT VALUES")
     assert len({cluster.call(node, "TEXT", "SELECT at FROM t") for node in "abc"}) == 1
+
+
+def open_search(cluster):
+    cluster.sql(
+        "a",
+        "CREATE VIRTUAL TABLE docs USING fts5(text); INSERT INTO docs VALUES('tea'); CREATE TABLE hits(hit); CREATE TABLE t(a)",
+    )
+    return cluster
+
+
+@pytest.mark.sanitized
+def test_a_stored_search_text_that_would_overflow_the_stack_is_refused(serving):
+    cluster = open_search(serving(Ledger()))
+    cluster.sql("a", "INSERT INTO t VALUES('tea%s')" % (" NOT b" * 100_000))
+    search = "SELECT text FROM docs WHERE docs MATCH (SELECT a FROM t)"
+    for command in ("TEXT", search), ("SQL", "INSERT INTO hits " + search):
+        with pytest.raises(ReplyError, match="could overflow the stack"):
+            cluster.call("a", *command)
+    assert all(process.poll() is None for process in cluster.processes.values())
+
+
+def test_the_local_counter_in_the_hidden_column_of_fts5_is_never_stored(serving):
+    cluster = open_search(serving(Ledger()))
+    assert cluster.call("a", "TEXT", "SELECT highlight(docs, 0, '[', ']') FROM docs WHERE docs MATCH 'tea'") == b"[tea]"
+    (reply,) = cluster.client("a").pipeline([("SQL", "INSERT INTO hits SELECT docs FROM docs WHERE docs MATCH 'tea'")])
+    assert [cluster.number(node, "SELECT coalesce(sum(hit), 0) FROM hits") for node in "abc"] == [0, 0, 0]
+    assert "local counter" in str(reply)
+
+
+def test_a_json_aggregate_without_its_join_condition_fails_before_it_fills_the_memory(shop):
+    with pytest.raises(ReplyError, match="too big"):
+        shop.sql("a", "UPDATE users SET total = (SELECT json_group_array(hex(zeroblob(500))) FROM users, orders) WHERE id = 1")
+    check_unchanged(shop)

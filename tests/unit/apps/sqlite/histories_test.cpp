@@ -157,7 +157,7 @@ TEST_CASE("random SQL has the same results without a commit, with new connection
     std::istringstream{seeds} >> first >> count;
   for (auto seed = first; seed < first + count; ++seed)
     SUBCASE(std::to_string(seed).c_str()) {
-      for (uint16_t rules : {1, 2})
+      for (uint16_t rules : {1, 2, 3})
         CHECK(compare_histories(seed, rules) > 100);
     }
 }
