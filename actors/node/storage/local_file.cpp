@@ -1,6 +1,7 @@
 #include "synod/actors/node/storage/local_file.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 
 #include <boost/container/small_vector.hpp>
 
@@ -35,8 +36,7 @@ std::span<std::byte> pad_to_block(std::span<std::byte> staged) {
 } // namespace
 
 caf::error file_problem(const fs::path& path, const std::string& doing, int why) {
-  auto text = path.string() + ": " + doing + ": " + std::generic_category().message(why);
-  return why == ENOSPC || why == EDQUOT ? disk_full_error(std::move(text)) : runtime_failure(std::move(text));
+  return file_error(path.string() + ": " + doing + ": " + std::generic_category().message(why), why);
 }
 
 local_file::~local_file() {
@@ -57,7 +57,32 @@ void local_file::write_in_order() {
 caf::error local_file::write(size_t offset, std::span<const std::span<const std::byte>> parts) {
   if (read_only_ != 0)
     return file_problem(path_, "cannot write", read_only_);
-  return direct_fd_ < 0 ? write_cached(offset, parts) : write_blocks(offset, parts);
+  auto end = offset;
+  for (auto part : parts)
+    end += part.size();
+  auto is_overwrite = end <= size_;
+  auto failure = direct_fd_ < 0 ? write_cached(offset, parts) : write_blocks(offset, parts);
+  return is_overwrite && is_disk_full(failure) ? write_around_holes(offset, parts) : failure;
+}
+
+/// Tools that copy a file may turn its zeros into holes. Filling those needs free space, but they already have the right content.
+caf::error local_file::write_around_holes(size_t offset, std::span<const std::span<const std::byte>> parts) {
+  tail_bytes_ = 0;
+  for (auto part : parts)
+    while (!part.empty()) {
+      const auto block = part.first(std::min(part.size(), disk::block_bytes - offset % disk::block_bytes));
+      auto is_zero = std::ranges::all_of(block, [](auto byte) { return byte == std::byte{0}; });
+      if (auto failure = is_zero && is_hole(offset, offset + block.size()) ? caf::error{} : write_cached(offset, {&block, 1}))
+        return failure;
+      offset += block.size();
+      part = part.subspan(block.size());
+    }
+  return caf::none;
+}
+
+bool local_file::is_hole(size_t offset, size_t end) const {
+  auto data = ::lseek(cached_fd_, static_cast<off_t>(offset), SEEK_DATA);
+  return data < 0 ? errno == ENXIO : std::cmp_greater_equal(data, end);
 }
 
 caf::error local_file::cannot_write(size_t offset, int why) const {
@@ -177,6 +202,13 @@ caf::error local_file::write_whole_blocks(size_t offset, bytes whole) {
 
 caf::error local_file::sync() {
   return ::fdatasync(cached_fd_) == 0 ? caf::error{} : file_problem(path_, "cannot sync");
+}
+
+caf::error local_file::evict() {
+  if (auto failure = sync()) // The kernel drops only clean pages.
+    return failure;
+  auto why = ::posix_fadvise(cached_fd_, 0, 0, POSIX_FADV_DONTNEED);
+  return why == 0 ? caf::error{} : file_problem(path_, "cannot drop the cached pages", why);
 }
 
 caf::error local_file::truncate(size_t length) {

@@ -1,7 +1,7 @@
 // The `disk::file` interface on the local file system.
 #pragma once
 
-#include "synod/actors/role/disk.hpp"
+#include "synod/actors/role/cached_file.hpp"
 
 #include <array>
 #include <cerrno>
@@ -25,7 +25,7 @@ struct alignas(disk::block_bytes) staging_buffer {
 /// Sequential writes (logs, snapshots) use whole blocks and O_DIRECT where the file system supports it. The data is rarely read
 /// soon, so caching it would only cost time. Reads and the partial last block of a growing file use the page cache. The kernel
 /// keeps both views consistent.
-class local_file : public disk::file {
+class local_file : public cached_file {
 public:
   /// Takes ownership of `descriptor`. `read_only` is the errno value that prevented opening for writing, or 0.
   local_file(int descriptor, std::filesystem::path path, size_t size, int read_only = 0)
@@ -40,6 +40,7 @@ public:
   size_t size() const override { return size_; }
   caf::error write(size_t offset, std::span<const std::span<const std::byte>> parts) override;
   caf::error sync() override;
+  caf::error evict() override;
   caf::error truncate(size_t length) override;
   caf::error read(size_t offset, std::span<std::byte> into) const override;
 
@@ -60,6 +61,8 @@ public:
 
 private:
   caf::error write_cached(size_t offset, std::span<const std::span<const std::byte>> parts);
+  caf::error write_around_holes(size_t offset, std::span<const std::span<const std::byte>> parts);
+  bool is_hole(size_t offset, size_t end) const;
   caf::error write_blocks(size_t offset, std::span<const std::span<const std::byte>> parts);
   caf::error begin_block(size_t block, bytes into) const;
   bytes save_tail(size_t offset, bytes staged);

@@ -1,10 +1,12 @@
 #include "synod/apps/simulation/world/simulated_disk.hpp"
 
+#include "synod/actors/role/cached_file.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/messages/roles.hpp"
 
-#include <caf/sec.hpp>
-
 #include <algorithm>
+#include <cerrno>
 #include <cstring>
 #include <set>
 
@@ -15,7 +17,11 @@ namespace fs = std::filesystem;
 namespace {
 
 caf::error io_error(const fs::path& path, const char* what) {
-  return caf::make_error(caf::sec::runtime_error, path.string() + ": " + what);
+  return file_error(path.string() + ": " + what + ": Input/output error (simulated)", EIO);
+}
+
+caf::error no_such_file(const fs::path& path, const char* what) {
+  return file_error(path.string() + ": " + what + ": No such file (simulated)", ENOENT);
 }
 
 caf::error full(const fs::path& path, const char* what) {
@@ -24,7 +30,7 @@ caf::error full(const fs::path& path, const char* what) {
 
 } // namespace
 
-class plugged_file : public disk::file {
+class plugged_file : public cached_file {
 public:
   plugged_file(simulated_disk& on, std::shared_ptr<simulated_disk::plug_state> plug, simulated_disk::content_ptr content,
                fs::path path)
@@ -36,7 +42,9 @@ public:
     if (!plug_->on)
       return caf::none;
     auto unplugged = !plug_->count_operation();
-    auto fails = !unplugged && disk_.fails();
+    auto fails = !unplugged && disk_.fails(disk_operation::write);
+    if (disk_.faults_.copies_on_write && disk_.free_bytes() == 0)
+      return full(path_, "cannot write");
     for (auto& part : parts) {
       auto end = offset + part.size();
       if (auto grows = end - std::min(end, content_->cached.size()); grows > disk_.free_bytes()) {
@@ -48,7 +56,7 @@ public:
       disk_.write(*content_, offset, part);
       offset += part.size();
     }
-    return fails ? io_error(path_, "cannot write: Input/output error (simulated)") : caf::error{};
+    return fails ? io_error(path_, "cannot write") : caf::error{};
   }
 
   caf::error sync() override {
@@ -56,35 +64,53 @@ public:
       return caf::none;
     if (disk_.on_sync)
       disk_.on_sync();
-    auto fails = disk_.fails();
+    auto fails = disk_.fails(disk_operation::sync);
+    auto stores_some = !disk_.faults_.refuses_syncs && !disk_.faults_.refuses_writes;
     auto& file = *content_;
     if (!fails)
       file.stored.resize(file.cached.size());
     for (auto sector : file.dirty) {
-      if (!fails || disk_.random_.chance(500'000))
+      if (fails && sector * simulated_disk::sector_bytes / disk::block_bytes * disk::block_bytes >= file.stored.size())
+        file.unwritten.insert(sector);
+      if (!fails || (stores_some && disk_.random_.chance(500'000)))
         disk_.store(file, sector);
+      if (fails || file.unwritten.contains(sector))
+        file.unstored.insert(sector);
       file.is_dirty[sector] = false;
     }
     file.dirty.clear();
-    return fails ? io_error(path_, "cannot sync: Input/output error (simulated)") : caf::error{};
+    return fails ? io_error(path_, "cannot sync") : caf::error{};
+  }
+
+  caf::error evict() override {
+    auto failure = sync();
+    if (!failure && plug_->on)
+      disk_.evict(*content_, 1'000'000);
+    return failure;
   }
 
   caf::error truncate(size_t bytes) override {
     if (!plug_->count_operation())
       return caf::none;
+    if (disk_.refuses(disk_operation::write))
+      return io_error(path_, "cannot truncate");
     auto sectors = bytes / simulated_disk::sector_bytes + 1;
     content_->cached.resize(bytes);
     content_->is_dirty.resize(sectors);
     std::erase_if(content_->dirty, [&](auto sector) { return sector >= sectors; });
+    for (auto* all : {&content_->unstored, &content_->unwritten})
+      std::erase_if(*all, [&](auto sector) { return sector * simulated_disk::sector_bytes >= bytes; });
     return caf::none;
   }
 
   caf::error read(size_t offset, std::span<std::byte> into) const override {
     if (offset + into.size() > content_->cached.size())
-      return io_error(path_, "cannot read beyond the end of the file");
+      return runtime_failure(path_.string() + ": cannot read beyond the end of the file");
+    if (plug_->on && disk_.fails_to_read(is_refused(offset, into.size())))
+      return io_error(path_, "cannot read");
     for (auto block : content_->unreadable)
       if (block >= offset / disk::block_bytes && block * disk::block_bytes < offset + into.size())
-        return io_error(path_, "cannot read: Input/output error (simulated)");
+        return io_error(path_, "cannot read");
     if (!into.empty())
       std::memcpy(into.data(), content_->cached.data() + offset, into.size());
     return caf::none;
@@ -94,6 +120,14 @@ protected:
   void count_append(size_t bytes) { disk_.appended_bytes_ += bytes; }
 
 private:
+  bool is_refused(size_t offset, size_t bytes) const {
+    if (const auto& refuses = disk_.faults_.refuses_read)
+      for (auto block = offset - offset % disk::block_bytes; block < offset + bytes; block += disk::block_bytes)
+        if (refuses(path_.string(), block))
+          return true;
+    return false;
+  }
+
   simulated_disk& disk_;
   std::shared_ptr<simulated_disk::plug_state> plug_;
   simulated_disk::content_ptr content_;
@@ -124,28 +158,28 @@ public:
     : disk_{on}, plug_{std::move(plug)}, on_submit_{std::move(on_submit)} {}
 
   caf::expected<std::vector<std::string>> list(const fs::path& directory) override {
-    // Lists files and subdirectories. Empty directories are not visible.
-    std::set<std::string> found;
-    auto inside = directory.string() + "/";
-    for (auto& [path, content] : disk_.cached_names_)
-      if (path.starts_with(inside))
-        found.insert(path.substr(inside.size(), path.find('/', inside.size()) - inside.size()));
-    return std::vector<std::string>{found.begin(), found.end()};
+    if (fails_to_look_up())
+      return io_error(directory, "cannot read");
+    return names_in(directory);
   }
 
   caf::error make_directory(const fs::path& directory) override { return sync_directory(directory); }
 
   caf::expected<std::unique_ptr<file>> open(const fs::path& path) override {
+    if (fails_to_look_up())
+      return io_error(path, "cannot open");
     auto found = disk_.cached_names_.find(path.string());
     if (found == disk_.cached_names_.end())
-      return io_error(path, "cannot open: No such file (simulated)");
+      return no_such_file(path, "cannot open");
     return file_of(found->second, path);
   }
 
   caf::expected<std::unique_ptr<file>> open_to_append(const fs::path& path) override {
+    if (fails_to_look_up())
+      return io_error(path, "cannot open");
     auto found = disk_.cached_names_.find(path.string());
     if (found == disk_.cached_names_.end())
-      return io_error(path, "cannot open: No such file (simulated)");
+      return no_such_file(path, "cannot open");
     return std::unique_ptr<file>{new records_file{disk_, plug_, found->second, path}};
   }
 
@@ -153,8 +187,8 @@ public:
     auto made = std::make_shared<simulated_disk::content>();
     if (!plug_->count_operation())
       return file_of(made, path);
-    if (disk_.fails())
-      return io_error(path, "cannot create: Input/output error (simulated)");
+    if (disk_.fails(disk_operation::write))
+      return io_error(path, "cannot create");
     if (disk_.free_bytes() == 0)
       return full(path, "cannot create");
     disk_.change({{}, path.string(), made});
@@ -165,28 +199,33 @@ public:
     if (!plug_->count_operation())
       return caf::none;
     auto found = disk_.cached_names_.find(from.string());
+    if (found == disk_.cached_names_.end() && disk_.refuses(disk_operation::write))
+      return io_error(from, "cannot rename");
     if (found == disk_.cached_names_.end())
-      return rename_directory(from.string() + "/", to.string() + "/") ? caf::error{}
-                                                                      : io_error(from, "cannot rename: No such file (simulated)");
-    if (disk_.fails())
-      return io_error(from, "cannot rename: Input/output error (simulated)");
+      return rename_directory(from.string() + "/", to.string() + "/") ? caf::error{} : no_such_file(from, "cannot rename");
+    if (disk_.fails(disk_operation::write))
+      return io_error(from, "cannot rename");
     disk_.change({from.string(), to.string(), found->second});
     return caf::none;
   }
 
   caf::error remove(const fs::path& path) override {
-    for (auto names = list(path); auto& name : *names)
-      std::ignore = remove(path / name);
-    if (plug_->count_operation())
-      disk_.change({path.string(), {}, nullptr});
+    for (auto& name : names_in(path))
+      if (auto failure = remove(path / name))
+        return failure;
+    if (!plug_->count_operation())
+      return caf::none;
+    if (disk_.refuses(disk_operation::write))
+      return io_error(path, "cannot remove");
+    disk_.change({path.string(), {}, nullptr});
     return caf::none;
   }
 
   caf::error sync_directory(const fs::path& directory) override {
     if (!plug_->count_operation())
       return caf::none;
-    if (disk_.fails())
-      return io_error(directory, "cannot sync: Input/output error (simulated)");
+    if (disk_.fails(disk_operation::sync))
+      return io_error(directory, "cannot sync");
     std::erase_if(disk_.not_synced_, [&](auto& change) {
       auto is_here = fs::path{change.new_name.empty() ? change.old_name : change.new_name}.parent_path() == directory;
       if (is_here)
@@ -200,6 +239,11 @@ public:
 
   caf::expected<uint64_t> free_bytes(const fs::path&) override { return disk_.free_bytes(); }
 
+  uint64_t used_bytes(const fs::path& directory) override {
+    const simulated_disk::inspection only_sizes;
+    return disk::used_bytes(directory);
+  }
+
   void submit(lane where, std::function<caf::error()> work, completion done) override {
     if (!plug_->on)
       return;
@@ -209,6 +253,18 @@ public:
   }
 
 private:
+  bool fails_to_look_up() { return plug_->on && disk_.fails_to_read(disk_.faults_.refuses_lookups); }
+
+  /// Returns the files and subdirectories. Empty directories are not visible.
+  std::vector<std::string> names_in(const fs::path& directory) const {
+    std::set<std::string> found;
+    auto inside = directory.string() + "/";
+    for (auto& [path, content] : disk_.cached_names_)
+      if (path.starts_with(inside))
+        found.insert(path.substr(inside.size(), path.find('/', inside.size()) - inside.size()));
+    return {found.begin(), found.end()};
+  }
+
   /// The stored names change at once, and a power cut may undo that. Returns false if there is no such directory.
   bool rename_directory(const std::string& from, const std::string& to) {
     auto is_inside = [&](const std::string& path) { return path.starts_with(from) || path.starts_with(to); };
@@ -248,6 +304,59 @@ void simulated_disk::unplug_after(uint64_t operations) {
     plug_->operations_left = operations;
 }
 
+void simulated_disk::refuse_reads(std::string suffix, size_t begin, size_t end) {
+  faults_.refuses_read = [suffix = std::move(suffix), begin, end](const std::string& path, size_t offset) {
+    return path.ends_with(suffix) && offset < end && offset + disk::block_bytes > begin;
+  };
+}
+
+void simulated_disk::end_outage() {
+  faults_ = {.error_per_million = faults_.error_per_million, .torn = faults_.torn, .copies_on_write = faults_.copies_on_write};
+}
+
+/// Counts the operation.
+bool simulated_disk::is_chosen_to_fail(operation kind) {
+  return failing_[std::to_underlying(kind)] == counts_[std::to_underlying(kind)]++;
+}
+
+/// Counts a modifying operation.
+bool simulated_disk::refuses(operation kind) {
+  return is_chosen_to_fail(kind) || faults_.refuses_writes || (kind == operation::sync && faults_.refuses_syncs);
+}
+
+bool simulated_disk::fails_to_read(bool is_refused) {
+  auto fails = inspections_ == 0 && (is_chosen_to_fail(operation::read) || is_refused);
+  refused_reads_ += fails ? 1 : 0;
+  return fails;
+}
+
+bool simulated_disk::evict(uint32_t per_million) {
+  auto has_changed = false;
+  for (auto& [path, file] : cached_names_)
+    has_changed |= evict(*file, per_million);
+  return has_changed;
+}
+
+bool simulated_disk::evict(content& of, uint32_t per_million) {
+  auto has_changed = false;
+  std::optional<size_t> block;
+  auto is_evicted = false;
+  for (auto sector : std::set{of.unstored}) {
+    auto begin = sector * sector_bytes;
+    if (std::exchange(block, begin / disk::block_bytes) != begin / disk::block_bytes)
+      is_evicted = random_.chance(per_million);
+    if (!is_evicted)
+      continue;
+    for (auto i = begin; i < std::min(begin + sector_bytes, of.cached.size()); ++i) {
+      auto stored = i < of.stored.size() ? of.stored[i] : std::byte{0};
+      has_changed |= std::exchange(of.cached[i], stored) != stored;
+    }
+    of.unstored.erase(sector);
+    of.unwritten.erase(sector);
+  }
+  return has_changed;
+}
+
 void simulated_disk::fill(std::optional<uint64_t> left_bytes) {
   size_bytes_ = left_bytes ? std::optional{used_bytes() + *left_bytes} : std::nullopt;
 }
@@ -276,6 +385,7 @@ void simulated_disk::write(content& to, size_t offset, std::span<const std::byte
     if (!to.is_dirty[sector]) {
       to.is_dirty[sector] = true;
       to.dirty.push_back(sector);
+      to.unstored.erase(sector);
       to.unreadable.erase(sector * sector_bytes / disk::block_bytes);
     }
 }
@@ -284,7 +394,7 @@ void simulated_disk::write(content& to, size_t offset, std::span<const std::byte
 void simulated_disk::store(content& of, size_t sector) {
   auto begin = sector * sector_bytes;
   auto end = std::min({begin + sector_bytes, of.cached.size(), of.stored.size()});
-  if (begin < end)
+  if (begin < end && !of.unwritten.contains(sector))
     std::memcpy(of.stored.data() + begin, of.cached.data() + begin, end - begin);
 }
 
@@ -344,6 +454,11 @@ void simulated_disk::damage(const std::string& path, size_t bit, harm how) {
   was_damaged_ = true;
 }
 
+void simulated_disk::remap_bad_blocks() {
+  for (auto& [path, file] : cached_names_)
+    file->unreadable.clear();
+}
+
 void simulated_disk::replace(const std::string& path, std::optional<std::vector<std::byte>> bytes) {
   auto is_in_directory = [directory = fs::path{path}.parent_path()](const fs::path& other) {
     return other.parent_path() == directory;
@@ -383,6 +498,8 @@ void simulated_disk::cut_power() {
     lose_sectors(*kept);
     kept->cached = kept->stored;
     kept->dirty.clear();
+    kept->unstored.clear();
+    kept->unwritten.clear();
     kept->is_dirty.assign(kept->cached.size() / sector_bytes + 1, false);
     file = kept;
   }

@@ -2,13 +2,16 @@
 #pragma once
 
 #include "synod/actors/role/disk.hpp"
+#include "synod/apps/simulation/plan/failing_operation.hpp"
 #include "synod/apps/simulation/plan/random_stream.hpp"
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 namespace synod::simulation {
@@ -22,9 +25,13 @@ namespace synod::simulation {
 /// - Killing a process loses nothing.
 /// - A power cut keeps a prefix of the dirty sectors in write order, or any subset if writes may be torn. The same applies to
 ///   unsynced changes of names.
-/// - A failed file sync stores some sectors but marks all as clean, as a real kernel does. The others must be written again.
+/// - A failed file sync stores some sectors but marks all as clean, as Linux does. The next sync succeeds without them, and reads
+///   return them until an eviction or a power cut. Only another write makes them durable. In blocks that the file has
+///   gained since its last sync, even that works only after an eviction or a truncation, as on ext4.
+/// - A failed write applies a part of its bytes.
+/// - Reads can fail although the data is intact, with the same error as for a bad block.
 /// - A failed directory sync changes nothing and can be retried.
-/// - On a full disk, files cannot grow but can be overwritten in place.
+/// - On a full disk, files cannot grow, but can normally be overwritten in place.
 class simulated_disk {
 public:
   static constexpr size_t sector_bytes = 512;
@@ -33,6 +40,24 @@ public:
   struct faults {
     uint32_t error_per_million = 0; ///< failure rate of modifying operations
     bool torn = false;
+    bool copies_on_write = false; ///< a disk without any free space also refuses overwrites
+    bool refuses_syncs = false;   ///< writes reach the cache, but each sync fails and stores nothing
+    bool refuses_writes = false;  ///< like `refuses_syncs`, and all other modifying operations fail too
+    bool refuses_lookups = false; ///< listing a directory and opening a file fail
+    /// If set, a read fails if this function returns true for one of its blocks. `offset` is the first byte of the block.
+    std::function<bool(const std::string& path, size_t offset)> refuses_read{};
+  };
+
+  using operation = disk_operation;
+
+  /// While this object exists, only bad blocks fail a read of any disk, and no operation is counted. The simulator's checks need
+  /// that to read through a process's view.
+  class inspection {
+  public:
+    inspection() { ++inspections_; }
+    ~inspection() { --inspections_; }
+    inspection(const inspection&) = delete;
+    inspection& operator=(const inspection&) = delete;
   };
 
   /// Schedules a job that a process has submitted.
@@ -52,6 +77,9 @@ public:
 
   /// Simulates a power cut: unsynced data may be lost.
   void cut_power();
+  /// Drops clean pages from the cache, each with that probability. Reads then return what the disk has, instead of the data of a
+  /// failed sync. Returns whether the content of a file has changed.
+  bool evict(uint32_t per_million = 1'000'000);
   /// Deletes all files.
   void erase();
 
@@ -71,6 +99,8 @@ public:
   };
   /// Harms one bit of a file, or the block with that bit, even while the file is open. Requires `is_synced`.
   void damage(const std::string& path, size_t bit, harm how);
+  /// Makes all unreadable blocks readable. They stay zeroed.
+  void remap_bad_blocks();
   /// Empties the file's directory, and then creates the file if `bytes` is set. Both steps are durable. This counts as damage.
   void replace(const std::string& path, std::optional<std::vector<std::byte>> bytes);
   bool is_synced(const std::string& path) const { return cached_names_.at(path)->cached == cached_names_.at(path)->stored; }
@@ -85,6 +115,18 @@ public:
   uint64_t appended_bytes() const { return appended_bytes_; }
 
   faults& behaviour() { return faults_; }
+  /// Fails the reads of the blocks that overlap [begin, end) in all files whose path ends with `suffix`, until `end_outage`.
+  void refuse_reads(std::string suffix = {}, size_t begin = 0, size_t end = SIZE_MAX);
+  /// Ends all refusals of `behaviour`.
+  void end_outage();
+  /// Fails one operation of that kind, after `skipped` further ones.
+  void fail_once(operation kind, uint64_t skipped = 0) { failing_[std::to_underlying(kind)] = count(kind) + skipped; }
+  /// Cancels `fail_once`.
+  void cancel_failures() { failing_ = {}; }
+  /// Returns the number of operations of that kind so far.
+  uint64_t count(operation kind) const { return counts_[std::to_underlying(kind)]; }
+  /// Returns how many reads have failed although their data was intact.
+  uint64_t refused_reads() const { return refused_reads_; }
   /// Called at each sync of a file, before its outcome is known.
   std::function<void()> on_sync;
 
@@ -98,6 +140,8 @@ private:
     std::vector<size_t> dirty; // sectors, in the order in which they became dirty
     std::vector<bool> is_dirty;
     std::set<size_t> unreadable{}; // blocks
+    std::set<size_t> unstored{};   // clean sectors that a failed sync has left only in the cache
+    std::set<size_t> unwritten{};  // sectors in new blocks whose first sync has failed; no sync stores them
   };
   using content_ptr = std::shared_ptr<content>;
   using names = std::map<std::string, content_ptr>;
@@ -129,13 +173,22 @@ private:
 
   void write(content& to, size_t offset, std::span<const std::byte> bytes);
   void store(content& of, size_t sector);
+  bool evict(content& of, uint32_t per_million);
   void lose_sectors(content& of);
   void change(name_change change);
   static void apply(const name_change& change, names& to);
   void undo(const directory_change& change);
   uint64_t used_bytes() const;
-  bool fails() { return random_.chance(faults_.error_per_million); }
+  bool is_chosen_to_fail(operation kind);
+  bool refuses(operation kind);
+  bool fails(operation kind) { return refuses(kind) || random_.chance(faults_.error_per_million); }
+  bool fails_to_read(bool is_refused);
 
+  static inline thread_local int inspections_ = 0;
+
+  std::array<uint64_t, disk_operation_names.size()> counts_{};
+  std::array<std::optional<uint64_t>, disk_operation_names.size()> failing_{};
+  uint64_t refused_reads_ = 0;
   random_stream random_;
   faults faults_;
   bool was_damaged_ = false;

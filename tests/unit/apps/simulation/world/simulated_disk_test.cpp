@@ -1,6 +1,8 @@
 #include "actors/acceptor/log/logs.hpp"
 
+#include "synod/actors/role/cached_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/apps/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
@@ -179,6 +181,74 @@ TEST_CASE("a simulated_disk may lose data that was not synced successfully") {
     }
     CHECK(lost > 0);
   }
+  SUBCASE("the data of a refused sync stays visible until an eviction, although the next sync succeeds") {
+    subject.behaviour().refuses_syncs = true;
+    REQUIRE(!write('b', false));
+    CHECK(sync());
+    subject.end_outage();
+    CHECK(!sync());
+    CHECK(read() == std::pair{'b', 'b'});
+    CHECK(subject.evict());
+    CHECK(read() == std::pair{'a', 'a'});
+  }
+  SUBCASE("an eviction keeps dirty sectors, also if their previous sync has failed") {
+    REQUIRE(!write('b', false));
+    subject.fail_once(simulated_disk::operation::sync);
+    CHECK(sync());
+    REQUIRE(!write('c', false));
+    CHECK(!subject.evict());
+    CHECK(read() == std::pair{'c', 'c'});
+  }
+}
+
+TEST_CASE("new blocks whose sync has failed become durable only if they are evicted before they are written again") {
+  for (auto is_evicted : {false, true}) {
+    simulated_disk subject{1, 0};
+    auto files = subject.plug();
+    auto file = std::move(*files->create("/f"));
+    const std::vector content(disk::block_bytes, std::byte{7});
+    const std::span<const std::byte> parts[] = {content};
+    REQUIRE(!file->write(0, parts));
+    subject.fail_once(simulated_disk::operation::sync);
+    REQUIRE(file->sync());
+    REQUIRE(!(is_evicted ? evict(*file) : caf::error{}));
+    REQUIRE(!file->write(0, parts));
+    REQUIRE(!evict(*file));
+    CHECK((subject.copy().at("/f") == content) == is_evicted);
+  }
+}
+
+TEST_CASE("refused reads leave the data intact, and fail like those of a bad block") {
+  simulated_disk subject{1, 0};
+  auto files = subject.plug();
+  const std::vector content(3 * disk::block_bytes, std::byte{7});
+  REQUIRE(!write_atomically(*files, "/d/f", content));
+  auto file = std::move(*files->open("/d/f"));
+  std::vector<std::byte> found(content.size());
+  auto read_block = [&](size_t block) { return file->read(block * disk::block_bytes, std::span{found}.first(10)); };
+  SUBCASE("in a range") {
+    subject.refuse_reads("/f", disk::block_bytes + 100, disk::block_bytes + 101);
+    CHECK(!read_block(0));
+    CHECK(is_unreadable(read_block(1)));
+    CHECK(!read_block(2));
+    CHECK(is_unreadable(file->read(0, found)));
+    const simulated_disk::inspection by_check;
+    CHECK(!read_block(1));
+  }
+  SUBCASE("once") {
+    subject.fail_once(simulated_disk::operation::read, 1);
+    CHECK(!read_block(0));
+    CHECK(is_unreadable(read_block(0)));
+  }
+  SUBCASE("of a directory") {
+    subject.behaviour().refuses_lookups = true;
+    CHECK(!find_entry(*files, "/d", "f"));
+    CHECK(!is_missing_file(files->open("/d/f").error()));
+  }
+  subject.end_outage();
+  CHECK(!file->read(0, found));
+  CHECK(found == content);
+  CHECK(is_missing_file(files->open("/d/other").error()));
 }
 
 TEST_CASE("the new name of a directory is certain to survive a power cut only if its parent was synced") {
