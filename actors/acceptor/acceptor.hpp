@@ -30,7 +30,8 @@ namespace synod {
 /// write. A failed write or read stops the process.
 ///
 /// With a damaged log, the acceptor promises and votes as usual. Its p1b's and its replies to reads include its doubt (D1), until
-/// `log_repair` has got the doubted slots truncated.
+/// `log_repair` has got the doubted slots truncated. If unreadable records return before that, the acceptor stops the process, so
+/// that the next start replays them.
 ///
 /// A full disk is not a failure. The acceptor reports it to the leader, which then sends it no new slots. Clients' reads may wait
 /// for the slots in flight, so pvalues are still accepted while the existing segments have space. Once the last segment is half
@@ -183,8 +184,10 @@ private:
   void submit(disk_work work, std::function<void()> then, std::function<void()> when_full = {});
   void on_disk_progress();
   void submit_log_work();
+  void submit_write(disk::records write);
   void fail(const caf::error& why);
   void store_mark();
+  void retry_unreadable_records();
 
   // -- disk space (acceptor_disk.cpp)
 
@@ -222,7 +225,9 @@ private:
   log_repair repair_;
   record_number marked_ = log_->durable(); // by the stored `log_mark`
   bool is_marking_ = false;                // a mark is scheduled or in flight
-  record_number truncation_record_ = 0;    // of the latest truncation; 0 once it is durable
+  /// The repair is usually faster, and needs no restart. `nullopt` while a retry is in flight.
+  std::optional<caf::actor_clock::time_point> retry_read_at_ = clock().now() + std::chrono::seconds{3};
+  record_number truncation_record_ = 0; // of the latest truncation; 0 once it is durable
   options options_;
   environment_ptr environment_;
   event_reporter events_;

@@ -57,23 +57,28 @@ void acceptor::submit_log_work() {
     replies_.on_write_started();
     ++syncs_;
     writes_since_ = clock().now();
-    environment_->files().append(std::move(*write), when_done([this] {
-                                   log_->written();
-                                   auto now = clock().now();
-                                   auto took = now - *std::exchange(writes_since_, std::nullopt);
-                                   sync_times_.add(took);
-                                   disk_latency_.add(took, now);
-                                 }));
+    submit_write(std::move(*write));
   }
   if (marked_ < log_->durable() && !std::exchange(is_marking_, true))
     delayed_send(this, mark_delay, wake_atom_v);
   if (auto release = log_->next_release())
-    submit(std::move(*release), [this] { log_->released(); });
+    submit(std::move(*release), [this] { log_->released(); }, [this] { log_->release_failed(); });
   if (auto segment = log_->next_segment()) {
     segment_backoff_.tried(clock().now());
     submit(std::move(*segment), [this] { log_->segment_prepared(); }, [this] { log_->segment_failed(); });
     measure_disk_space();
   }
+}
+
+void acceptor::submit_write(disk::records write) {
+  auto on_written = [this] {
+    log_->written();
+    auto now = clock().now();
+    auto took = now - *std::exchange(writes_since_, std::nullopt);
+    sync_times_.add(took);
+    disk_latency_.add(took, now);
+  };
+  environment_->files().append(std::move(write), when_done(on_written, [this] { log_->write_failed(); }));
 }
 
 std::chrono::milliseconds acceptor::pending_write_time() const {
@@ -96,6 +101,14 @@ void acceptor::store_mark() {
     on_finished();
   };
   submit(log_->mark(), on_stored, on_finished);
+}
+
+/// If all nodes have started during an outage of their disks, their doubts block the cluster, and with it the repair.
+void acceptor::retry_unreadable_records() {
+  if (!log_->lacks_unreadable_records() || !retry_read_at_ || clock().now() < *retry_read_at_)
+    return;
+  retry_read_at_.reset();
+  submit(log_->retry_unreadable(), [this] { retry_read_at_ = clock().now(); });
 }
 
 // -- disk space ---------------------------------------------------------------
@@ -123,8 +136,8 @@ void acceptor::measure_disk_space() {
 
 /// Logs and reports each change between full and not full.
 void acceptor::update_disk_state() {
-  disk_space_.lacks_segment(log_->lacks_segment());
-  if (!log_->lacks_segment())
+  disk_space_.lacks_segment(log_->lacks_space());
+  if (!log_->lacks_space())
     segment_backoff_.reset();
   auto full = disk_space_.take_change();
   if (!full)
@@ -132,8 +145,7 @@ void acceptor::update_disk_state() {
   log_->set_disk_full(*full);
   auto left_bytes = disk_space_.free_bytes().value_or(0);
   if (*full) {
-    events_.changed("out of disk space",
-                    log_->lacks_segment() ? "cannot create a log segment" : "free space is below the reserve",
+    events_.changed("out of disk space", log_->lacks_space() ? "the log cannot be extended" : "free space is below the reserve",
                     {{"free_bytes", left_bytes}});
     environment_->log().warn(
       "acceptor: the disk is full: free_bytes={} disk-reserve={}; this acceptor gets no new slots until you free space in {}",
@@ -156,11 +168,15 @@ void acceptor::on_tick() {
   report_lease_expiry();
   truncation_.expect_reports(clock().now());
   measure_disk_space();
+  retry_unreadable_records();
   if (!is_marking_ && !log_->writing() && disk_latency_.start_probe(clock().now())) {
     is_marking_ = true;
     store_mark();
   }
-  if (log_->lacks_segment() && segment_backoff_.due(clock().now())) {
+  log_->try_release_again();
+  if (auto write = log_->repeat_write())
+    submit_write(std::move(*write));
+  if (log_->lacks_space() && segment_backoff_.due(clock().now())) {
     log_->try_segment_again();
     submit_log_work();
   }

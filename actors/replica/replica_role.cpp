@@ -1,6 +1,7 @@
 #include "synod/actors/replica/replica_role.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
 
 #include <spdlog/spdlog.h>
@@ -48,8 +49,10 @@ caf::expected<replica::recovered> recover_replica(environment& here, const repli
   auto found = find_snapshots(here.files(), directory, options.snapshots.origin);
   if (!found)
     return found.error();
-  auto has_database = has_entry(here.files(), directory, state_directory::name);
-  if (has_database && !options.snapshots.are_exports)
+  auto has_database = find_entry(here.files(), directory, state_directory::name);
+  if (!has_database)
+    return has_database.error();
+  if (*has_database && !options.snapshots.are_exports)
     return invalid_input((directory / state_directory::name).string()
                          + ": is a database, but this program's state machine lives in memory; use the program that wrote it");
   auto stored = read_comparison(here.files(), directory, options.node);
@@ -57,7 +60,7 @@ caf::expected<replica::recovered> recover_replica(environment& here, const repli
     return stored.error();
   if (!stored)
     here.log().error("replica: {}; run synod-ctl compare-states", text_of(stored.error()));
-  else if (stored->is_quarantined() && (has_database || !found->kept.empty()))
+  else if (stored->is_quarantined() && (*has_database || !found->kept.empty()))
     here.log().error("replica: is quarantined and serves no clients, because its state differs from that of a majority; the "
                      "runbook has the repair");
   auto frontier = frontier_files::open(here.files(), here.pages(), here.data_directory(), options.node);

@@ -39,7 +39,7 @@ caf::error disk::file::truncate(size_t) {
 }
 
 caf::error disk::file::appended(caf::error outcome) {
-  has_failed_ = has_failed_ || outcome;
+  has_failed_ = has_failed_ || (outcome && !is_disk_full(outcome)); // The caller may repeat that very append.
   return outcome;
 }
 

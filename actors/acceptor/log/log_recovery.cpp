@@ -1,5 +1,6 @@
 #include "synod/actors/acceptor/log/log_recovery.hpp"
 
+#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <algorithm>
@@ -28,6 +29,12 @@ caf::error create_log(disk& files, log_segments& segments, scanned_log& log) {
   return segments.prepare(files, 1, segments.segment_bytes());
 }
 
+bool has_only_records(std::span<const std::byte> bytes, log_token token) {
+  while (auto found = record_in(bytes, token))
+    bytes = bytes.subspan(found->bytes());
+  return bytes.empty();
+}
+
 /// A sync alone is not enough, because the kernel does not retry a failed writeback.
 caf::error rewrite_unproven(disk& files, const log_segments& segments, const scanned_log& log) {
   if (!log.end_offset || log.proven_offset == *log.end_offset)
@@ -36,8 +43,12 @@ caf::error rewrite_unproven(disk& files, const log_segments& segments, const sca
   auto file = segments.open(files, log.last.segment);
   if (!file)
     return file.error();
-  std::vector<std::byte> records(*log.end_offset - log.proven_offset);
+  std::vector<uint64_t> words((*log.end_offset - log.proven_offset) / sizeof(uint64_t));
+  auto records = std::as_writable_bytes(std::span{words});
   auto failure = (*file)->read(log.proven_offset, records);
+  if (!failure && !has_only_records(records, segments.token())) // The kernel has evicted them since the scan.
+    failure = runtime_failure(segments.path_of(log.last.segment).string()
+                              + ": its last records were only in the page cache; the next start cuts them");
   if (!failure)
     failure = write_bytes(**file, log.proven_offset, records);
   return failure ? failure : (*file)->sync();
@@ -73,7 +84,7 @@ caf::expected<log_end> open_end(disk& files, const log_segments& segments, scann
   mark_rare<"log: continues after a damaged end">(!log.end_offset);
   auto offset = log.end_offset.value_or((*file)->size()); // A segment with a damaged end counts as full.
   auto cut = log.torn.empty() ? "" : log.torn + ": cut an unfinished write";
-  log_end end{log.last, log.segments.front(), offset, std::move(*file), cut, std::move(log.damage)};
+  log_end end{log.last, log.segments.front(), offset, std::move(*file), cut, std::move(log.damage), std::move(log.unreadable)};
   auto failure = write_zeros(*end.file, end.offset, end.file->size());
   if (!failure)
     failure = end.file->sync();

@@ -15,14 +15,16 @@ struct log_end {
   std::unique_ptr<disk::file> file;
   std::string cut; ///< describes the torn write that was removed; empty if there was none
   std::vector<log_damage> damage;
+  unreadable_records unreadable;
 };
 
 /// Replays a log (`scan_log`) and prepares it for appending, or creates it if there is none. Returns an error if a file is
-/// missing or shortened. Blocks.
+/// missing or shortened, or if the end is unreadable. The log is then unchanged. Blocks.
 ///
 /// - A torn write was never acknowledged. Its remains are zeroed.
 /// - Intact records that may be unsynced are rewritten and synced before the acceptor uses them.
 /// - Damaged records are never overwritten, and their numbers are never used again. The mark stores the doubt about them.
+/// - The same holds for unreadable records, but their doubt is not stored, because the next start may find them intact.
 /// - Segments that were released, or prepared but not used, are removed.
 caf::expected<log_end> recover_log(disk& files, log_segments& segments, const record_visitor& visit, const progress& reading);
 

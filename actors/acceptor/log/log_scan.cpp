@@ -1,5 +1,7 @@
 #include "synod/actors/acceptor/log/log_scan.hpp"
 
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/records/record_window.hpp"
 #include "synod/actors/role/records/salvaged_file.hpp"
 
@@ -7,8 +9,10 @@
 
 #include <algorithm>
 #include <bit>
+#include <cerrno>
 #include <cstring>
 #include <deque>
+#include <map>
 
 namespace synod {
 
@@ -51,7 +55,8 @@ public:
       if (auto file = files_.open(segments_.path_of(number)); file && is_shortened(**file, number))
         return log_problem(segments_.path_of(number),
                            fmt::format("is only {} bytes long: the log is damaged (truncated)", (*file)->size()));
-    return log_.missing.empty() ? caf::error{} : log_.missing.front();
+    // A failed read of the extent proves nothing.
+    return log_.missing.empty() || log_.missing.front() != caf::sec::invalid_argument ? caf::error{} : log_.missing.front();
   }
 
 private:
@@ -61,7 +66,14 @@ private:
     log_state before;
     block_ptr content;
     record_position where;
-    std::string gap; // the place of missing records directly before this one, or empty
+    std::string gap;          // the place of missing records directly before this one, or empty
+    record_position previous; // of the intact record before this one
+  };
+
+  /// Intact records that surround missing ones.
+  struct damaged_range {
+    record_position after;
+    record_position before;
   };
 
   caf::error find_segments() {
@@ -124,7 +136,27 @@ private:
       if (reading_)
         reading_(index_ * bytes.file_bytes() + offset, log_.segments.size() * bytes.file_bytes());
     }
+    return note_unreadable(salvaged, number);
+  }
+
+  /// Returns an error unless the device has caused all failures. A lack of memory, for example, says nothing about the file.
+  caf::error note_unreadable(const salvaged_file& file, uint64_t segment) {
+    if (!is_unreadable(file.last_failure()))
+      return file.last_failure();
+    read_failures_[segment] = file.last_failure();
+    for (auto block : file.unreadable_blocks()) {
+      auto offset = block * disk::block_bytes;
+      unreadable_.push_back({segment, offset, std::min(disk::block_bytes, file.size() - offset)});
+    }
     return caf::none;
+  }
+
+  /// Returns the unreadable blocks that have bytes in the range.
+  std::span<const record_position> unreadable_in(const damaged_range& range) const {
+    auto start_of = [](const record_position& at) { return std::pair{at.segment, at.offset}; };
+    auto end_of = [](const record_position& at) { return std::pair{at.segment, at.offset + at.bytes}; };
+    auto first = std::ranges::upper_bound(unreadable_, end_of(range.after), {}, end_of);
+    return {first, std::ranges::lower_bound(first, unreadable_.end(), start_of(range.before), {}, start_of)};
   }
 
   /// Skips the offsets at which a header would not have a later number, such as those of unused space.
@@ -179,7 +211,7 @@ private:
       return false;
     // The first record has any number, because earlier segments were released.
     auto follows = found.sequence == sequence_ + 1 || (index_ == 0 && where.offset == 0);
-    held_.push_back({found.sequence, found.kind, found.before, content, where, follows ? "" : gap_before(where)});
+    held_.push_back({found.sequence, found.kind, found.before, content, where, follows ? "" : gap_before(where), previous_});
     invalid_.reset();
     previous_ = where;
     sequence_ = found.sequence;
@@ -210,7 +242,7 @@ private:
 
   void add(const intact_record& record) {
     if (!record.gap.empty())
-      add_damage(record.gap, record.number - 1, record.before);
+      add_damage(record.gap, record.number - 1, record.before, {record.previous, record.where});
     log_.last = {record.number, record.where.segment, record.before, {}};
     log_.last.state.apply(record.kind, record.content);
     log_.end_offset = record.where.offset + record.where.bytes;
@@ -219,29 +251,57 @@ private:
       visit_(record.kind, record.content, record.where);
   }
 
-  void add_damage(const std::string& where, record_number last, const log_state& after) {
+  void add_damage(const std::string& where, record_number last, const log_state& after, const damaged_range& range) {
     auto first = log_.last.record + 1;
     auto records = first == last ? fmt::format("record {} is", last)
                    : first == 1  ? fmt::format("the records up to {} are", last)
                                  : fmt::format("records {} to {} are", first, last);
     log_.damage.push_back({fmt::format("{}: {} damaged", where, records), {after.promised, after.highest}});
+    damaged_ranges_.push_back(range);
   }
 
   void finish() {
     auto& mark = segments_.mark();
     log_.proven_offset = unproven_.empty() ? *log_.end_offset : unproven_.front().second;
+    const damaged_range rest{held_.empty() ? previous_ : held_.front().previous, {UINT64_MAX}};
     if (log_.last.record < mark.record) {
-      add_damage(gap_before({mark.segment, 1}), mark.record, mark.state);
+      add_damage(gap_before({mark.segment, 1}), mark.record, mark.state, rest);
       log_.last = {mark.record, std::max(mark.segment, log_.last.segment), mark.state, {}};
       log_.end_offset.reset();
     } else {
       log_.torn = held_.empty() ? invalid_.value_or("") : held_.front().gap;
     }
+    // A readable end proves that nothing follows, because a write starts only when the previous one is durable.
+    if (auto blocks = unreadable_in(rest); !blocks.empty() && (!log_.end_offset || !log_.torn.empty()))
+      refuse_end(blocks.front());
     log_.last.lost = mark.lost;
-    for (auto& damage : log_.damage)
-      log_.last.lost.merge(damage.lost);
+    for (size_t i = 0; i < log_.damage.size(); ++i)
+      add_doubt(log_.damage[i], damaged_ranges_[i]);
     if (log_.last.lost.max_slot < log_.last.state.first_kept)
       log_.last.lost = {};
+  }
+
+  void refuse_end(const record_position& block) {
+    log_.torn.clear();
+    log_.unknown_end = file_error(text_of(read_failures_.at(block.segment))
+                                    + ": the end of the log is unreadable, and may hold acknowledged votes; check the disk",
+                                  EIO);
+    log_.missing.push_back(log_.unknown_end);
+  }
+
+  void add_doubt(log_damage& damage, const damaged_range& range) {
+    auto blocks = unreadable_in(range);
+    if (blocks.empty())
+      return log_.last.lost.merge(damage.lost);
+    damage.text += " or unreadable";
+    if (damage.lost.max_slot < log_.last.state.first_kept)
+      return;
+    auto& all = log_.unreadable;
+    all.lost.merge(damage.lost);
+    if (all.blocks.empty())
+      all.first_segment = range.after.segment;
+    all.blocks.insert(all.blocks.end(), blocks.begin(), blocks.end());
+    all.failure = read_failures_.at(blocks.front().segment);
   }
 
   std::string gap_before(const record_position& next) const {
@@ -268,7 +328,18 @@ private:
   std::deque<intact_record> held_;                        // follow a missing record that may be torn
   std::deque<std::pair<record_number, size_t>> unproven_; // number and offset of each added record above proven_
   uint64_t scanned_bytes_ = 0;
+  std::vector<damaged_range> damaged_ranges_;    // one for each entry of log_.damage
+  std::vector<record_position> unreadable_;      // blocks, in order
+  std::map<uint64_t, caf::error> read_failures_; // by segment
 };
+
+bool can_read_all(const disk::file& file) {
+  std::vector<std::byte> buffer(std::min<size_t>(file.size(), 256u << 10));
+  for (size_t offset = 0; offset < file.size(); offset += buffer.size())
+    if (file.read(offset, std::span{buffer}.first(std::min(buffer.size(), file.size() - offset))))
+      return false;
+  return true;
+}
 
 } // namespace
 
@@ -280,6 +351,20 @@ caf::expected<scanned_log> scan_log(disk& files, log_segments& segments, const r
 caf::error missing_log_file(disk& files, const std::filesystem::path& directory) {
   log_segments segments{{.directory = directory, .cluster = {}, .node = {}, .must_exist = true}};
   return segments.find_extent(files) ? log_scanner{files, segments, {}, {}}.first_missing() : caf::error{};
+}
+
+caf::error unreadable_log_end(disk& files, log_segments::options of) {
+  log_segments segments{std::move(of)};
+  auto extent = segments.find_extent(files);
+  auto numbers = extent ? segments.list(files, segments.mark().segment) : extent.error();
+  auto is_readable = [&](uint64_t number) {
+    auto file = segments.open(files, number);
+    return !file || can_read_all(**file);
+  };
+  if (!numbers || std::ranges::all_of(*numbers, is_readable))
+    return caf::none;
+  auto log = scan_log(files, segments, {});
+  return log ? log->unknown_end : caf::error{};
 }
 
 } // namespace synod

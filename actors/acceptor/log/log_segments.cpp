@@ -1,7 +1,9 @@
 #include "synod/actors/acceptor/log/log_segments.hpp"
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
+#include "synod/actors/role/records/overwritten_file.hpp"
 
 #include <algorithm>
 
@@ -48,7 +50,7 @@ caf::error log_segments::check_start(schema::SegmentStart::Reader start, uint64_
   if (start.getCluster() != options_.cluster.c_str() || start.getNode() != options_.node.c_str())
     return log_problem(path, "belongs to node '" + std::string{start.getNode().cStr()} + "' of cluster '"
                                + start.getCluster().cStr() + "', not to '" + options_.node + "' of '" + options_.cluster + "'");
-  if (start.getClusterIdPrefix() != cluster_id_prefix())
+  if (auto found = start.getClusterIdPrefix(); found != cluster_id_prefix() && !(found == 0 && options_.may_lack_cluster_id))
     return log_problem(
       path, "belongs to a cluster that was bootstrapped or restored separately; put the right directory back. Only if a "
             "majority runs, you can instead move the data directory aside, and start the node");
@@ -96,17 +98,13 @@ log_segments::opened log_segments::open_to_append(disk& files, uint64_t number) 
 
 caf::error log_segments::prepare(disk& files, uint64_t number, size_t bytes, uint64_t first, uint64_t reusable) {
   auto failure = reusable > 0 ? reuse(files, reusable, number, bytes) : write_zeros(files, number, bytes);
-  return failure ? failure : set_extent(files, {first, number}, mark_);
+  // A release that has found the disk full may have deleted segments.
+  return failure ? failure : set_extent(files, {std::max(first, extent_.first), number}, mark_);
 }
 
 caf::error log_segments::write_zeros(disk& files, uint64_t number, size_t bytes) const {
   const std::vector<std::byte> zeros(1u << 20);
-  auto left = std::max(bytes, smallest_bytes);
-  return write_atomically(files, path_of(number), [&] {
-    auto chunk = std::span{zeros}.first(std::min(left, zeros.size()));
-    left -= chunk.size();
-    return chunk;
-  });
+  return create_for_overwrites(files, path_of(number), zeros, std::max(bytes, smallest_bytes));
 }
 
 caf::error log_segments::reuse(disk& files, uint64_t free, uint64_t number, size_t bytes) const {
@@ -165,7 +163,7 @@ caf::error log_segments::release(disk& files, uint64_t first, const log_mark& ma
   if (auto failure = set_extent(files, {first, extent_.last}, mark))
     return failure;
   for (auto number = delete_from; number < delete_end; ++number)
-    if (auto failure = files.remove(path_of(number)))
+    if (auto failure = files.remove(path_of(number)); failure && !is_missing_file(failure))
       return failure;
   return delete_from < delete_end ? files.sync_directory(options_.directory) : caf::none;
 }

@@ -49,6 +49,7 @@ public:
     log_token token = 0;     ///< a random number, used if the log is new
     bool must_exist = false; ///< an earlier incarnation created the log
     uint64_t cluster_id = 0;
+    bool may_lack_cluster_id = false; ///< for a restore: release 0.9.0 wrote none
   };
 
   explicit log_segments(options opts) : options_{std::move(opts)} {}

@@ -1,6 +1,7 @@
 #include "synod/actors/acceptor/log/write_ahead_log.hpp"
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -21,6 +22,7 @@ write_ahead_log::write_ahead_log(disk& files, std::shared_ptr<log_segments> segm
     segments_{std::move(segments)},
     cut_{std::move(end.cut)},
     damage_{std::move(end.damage)},
+    unreadable_{std::move(end.unreadable)},
     last_{end.last.segment, end.file->size()},
     offset_{end.offset},
     sequence_{end.last.record},
@@ -43,6 +45,8 @@ write_ahead_log::appended_record write_ahead_log::append(record_kind kind, const
 }
 
 bool write_ahead_log::has_space(record_kind kind, size_t content_bytes, bool full) const {
+  if (is_write_refused_)
+    return false;
   if (!full && !lacks_segment_)
     return true;
   auto record = record_header_bytes + content_bytes;
@@ -92,19 +96,20 @@ std::optional<disk::records> write_ahead_log::next_write() {
     queue_.erase(queue_.begin(), end);
   }
   writing_ = {batch.back().number, number, queue_.empty() ? state_ : queue_.front().before, durable_.lost};
-  return to_write(std::move(batch), durable());
+  batch_ = std::make_shared<written_batch>(std::move(batch));
+  return to_write();
 }
 
-/// Returns the write for consecutive records. The writing thread computes their headers and checksums.
-disk::records write_ahead_log::to_write(std::vector<queued_record> batch, record_number durable) const {
-  auto& first = batch.front().where;
-  auto& last = batch.back().where;
+std::optional<disk::records> write_ahead_log::repeat_write() {
+  return std::exchange(awaits_repetition_, false) ? std::optional{to_write()} : std::nullopt;
+}
+
+/// Returns the write in flight. The writing thread computes their headers and checksums.
+disk::records write_ahead_log::to_write() const {
+  auto& first = batch_->records.front().where;
+  auto& last = batch_->records.back().where;
   disk::records item{file_, first.offset, last.offset + last.bytes - first.offset, {}};
-  struct written {
-    std::vector<queued_record> records;
-    std::vector<record_header> headers;
-  };
-  item.parts = [all = std::make_shared<written>(written{std::move(batch), {}}), durable, token = segments_->token()] {
+  item.parts = [all = batch_, durable = durable(), token = segments_->token()] {
     std::vector<std::span<const std::byte>> parts;
     all->headers.clear();
     all->headers.reserve(all->records.size());
@@ -147,17 +152,18 @@ void write_ahead_log::segment_failed() {
 }
 
 void write_ahead_log::release_before(std::optional<uint64_t> segment) {
-  first_segment_ = std::max(first_segment_, std::min(segment.value_or(open_segment_), open_segment_));
+  auto needed = lacks_unreadable_records() ? std::min(unreadable_.first_segment, open_segment_) : open_segment_;
+  first_segment_ = std::max(first_segment_, std::min(segment.value_or(needed), needed));
 }
 
 std::optional<disk_work> write_ahead_log::next_release() {
   auto too_many_free = released_before_ > first_free_ + max_free_;
-  if (preparing_.number > 0)
+  if (preparing_.number > 0 || is_release_refused_)
     return std::nullopt;
   if (releasing_before_ > 0 || (first_segment_ == released_before_ && !too_many_free))
     return std::nullopt;
   releasing_before_ = first_segment_;
-  auto delete_from = first_free_;
+  auto delete_from = first_undeleted_ = std::min(first_undeleted_, first_free_);
   first_free_ = std::max(first_free_, releasing_before_ - std::min(max_free_, releasing_before_ - first_free_));
   return disk_work{disk::lane::background,
                    [&files = files_, segments = segments_, first = releasing_before_, mark = durable_, delete_from,
@@ -167,6 +173,8 @@ std::optional<disk_work> write_ahead_log::next_release() {
 void write_ahead_log::written() {
   check_invariant(writing(), "log", "a write completed after record {}, but none was in flight", durable());
   durable_ = *std::exchange(writing_, std::nullopt);
+  batch_.reset();
+  is_write_refused_ = false;
 }
 
 void write_ahead_log::segment_prepared() {
@@ -176,6 +184,12 @@ void write_ahead_log::segment_prepared() {
 
 void write_ahead_log::released() {
   released_before_ = std::exchange(releasing_before_, 0);
+  first_undeleted_ = UINT64_MAX;
+}
+
+void write_ahead_log::release_failed() {
+  releasing_before_ = 0;
+  is_release_refused_ = true;
 }
 
 caf::error write_ahead_log::settle() {
@@ -201,6 +215,25 @@ disk_work write_ahead_log::read(std::vector<record_position> where, std::shared_
               return found.error();
             *into = std::move(*found);
             return caf::none;
+          }};
+}
+
+doubt write_ahead_log::lost() const {
+  auto all = durable_.lost;
+  all.merge(unreadable_.lost);
+  return all;
+}
+
+// A read of a bad block may take seconds, so it must not delay the next segment.
+disk_work write_ahead_log::retry_unreadable() {
+  auto block = unreadable_.blocks.at(retries_++ % unreadable_.blocks.size());
+  return {disk::lane::bulk, [&files = files_, segments = segments_, block, earlier = unreadable_.failure] {
+            std::vector<std::byte> bytes(block.bytes);
+            auto file = segments->open(files, block.segment);
+            if (!file || (*file)->read(block.offset, bytes))
+              return caf::error{};
+            return runtime_failure("the log is readable again, and a restart recovers its votes; the start had failed to read "
+                                   + text_of(earlier));
           }};
 }
 

@@ -50,14 +50,19 @@ public:
   /// Returns the appended records, or `nullopt` if there are none, if a write is in flight, or if their segment is not prepared.
   std::optional<disk::records> next_write();
   void written();
+  /// Reports that the write has failed because the disk is full, which happens if the file system copies on write. The write
+  /// stays in flight, and no record has space meanwhile.
+  void write_failed() { is_write_refused_ = awaits_repetition_ = true; }
+  /// Returns the write again, once after each `write_failed`, or else `nullopt`.
+  std::optional<disk::records> repeat_write();
   /// Returns the preparation of the next segment, or `nullopt` if it is done, in flight, or waits for `try_segment_again`.
   std::optional<disk_work> next_segment();
   void segment_prepared();
   /// Reports that the preparation failed because the disk is full. It is repeated after `try_segment_again`.
   void segment_failed();
   void try_segment_again() { awaits_retry_ = false; }
-  /// Returns whether the last completed preparation failed.
-  bool lacks_segment() const { return lacks_segment_; }
+  /// Returns whether the last completed preparation or write failed.
+  bool lacks_space() const { return lacks_segment_ || is_write_refused_; }
   /// While the disk is full, the log keeps only one free segment for reuse.
   void set_disk_full(bool full) { max_free_ = full ? 1 : max_free; }
   /// Marks the segments before `segment` as unneeded, or all segments for `nullopt`. The segment being written is always kept.
@@ -65,6 +70,9 @@ public:
   /// Returns the release of unneeded segments, or `nullopt` if there are none, or if a release or preparation is in flight.
   std::optional<disk_work> next_release();
   void released();
+  /// Reports that the release has failed because the disk is full. It is repeated after `try_release_again`.
+  void release_failed();
+  void try_release_again() { is_release_refused_ = false; }
 
   /// Writes and syncs all appended records. Blocks.
   caf::error settle();
@@ -89,8 +97,13 @@ public:
 
   /// Returns the damage that recovery has found.
   const std::vector<log_damage>& damage() const { return damage_; }
-  /// Returns the doubt at the start, which includes damage in released segments.
-  const doubt& lost() const { return durable_.lost; }
+  /// Returns the doubt at the start, which includes damage in released segments, and unreadable records.
+  doubt lost() const;
+  /// Returns whether records of kept slots were unreadable at the start. Their segments are not released.
+  bool lacks_unreadable_records() const { return unreadable_.lost.max_slot >= durable_.state.first_kept; }
+  /// Returns work that reads the next of the unreadable blocks. The work fails if it can read the block, because only a restart
+  /// replays the records. Requires `lacks_unreadable_records`.
+  disk_work retry_unreadable();
   /// Returns a description of the torn write that recovery removed, or an empty string if there was none.
   const std::string& cut() const { return cut_; }
 
@@ -105,6 +118,11 @@ private:
     log_state before;
   };
 
+  struct written_batch {
+    std::vector<queued_record> records;
+    std::vector<record_header> headers;
+  };
+
   struct segment {
     uint64_t number = 0;
     size_t bytes = 0;
@@ -114,12 +132,14 @@ private:
   bool segment_exists(uint64_t segment) const { return segment == open_segment_ || segment == prepared_.number; }
   void enter_next(size_t record);
   appended_record enqueue(record_kind kind, const block_ptr& content);
-  disk::records to_write(std::vector<queued_record> batch, record_number durable) const;
+  disk::records to_write() const;
 
   disk& files_;
   std::shared_ptr<log_segments> segments_;
   std::string cut_;
   std::vector<log_damage> damage_;
+  unreadable_records unreadable_;
+  size_t retries_ = 0; // of unreadable blocks
 
   // where the next record goes
   segment last_;
@@ -134,17 +154,22 @@ private:
   file_ptr file_;          // of open_segment_
   file_ptr previous_file_; // closed later, in the disk's thread
   log_mark durable_;
-  std::optional<log_mark> writing_; // the last record of the write in flight
-  segment prepared_;                // number 0 if there is none
+  std::optional<log_mark> writing_;      // the last record of the write in flight
+  std::shared_ptr<written_batch> batch_; // of that write
+  bool is_write_refused_ = false;        // until a repetition succeeds
+  bool awaits_repetition_ = false;
+  bool is_release_refused_ = false;
+  segment prepared_; // number 0 if there is none
   segment preparing_;
   std::shared_ptr<file_ptr> opened_; // the file that the last preparation opened
   bool lacks_segment_ = false;       // the last preparation failed
   bool awaits_retry_ = false;        // no preparation until `try_segment_again`
   uint64_t max_free_ = max_free;
-  uint64_t first_segment_;        // earlier segments are unneeded
-  uint64_t released_before_;      // earlier segments are durably released
-  uint64_t releasing_before_ = 0; // target of the release in flight, or 0
-  uint64_t first_free_;           // the first released segment whose file still exists
+  uint64_t first_segment_;                // earlier segments are unneeded
+  uint64_t released_before_;              // earlier segments are durably released
+  uint64_t releasing_before_ = 0;         // target of the release in flight, or 0
+  uint64_t first_free_;                   // the first released segment whose file still exists
+  uint64_t first_undeleted_ = UINT64_MAX; // of a release that is in flight or has failed
 };
 
 } // namespace synod

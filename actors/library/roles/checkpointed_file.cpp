@@ -29,6 +29,9 @@ caf::error checkpointed_file::open() {
   auto stored = read_message<schema::ExportCheckpoint>(files_, checkpoint_path());
   if (!stored)
     return stored.error();
+  // After a kill or a failed sync, only the page cache may have this checkpoint.
+  if (auto failure = write_in_place(files_, checkpoint_path(), stored->content()))
+    return failure;
   stored_ = {(*stored)->getBytes(), (*stored)->getTailHash(), position::of((*stored)->getPosition())};
   auto file = open_or_create();
   if (!file)

@@ -26,6 +26,7 @@ public:
     return {
       [this](wake_atom) { poll(); },
       [this](tick_atom) { on_tick(); },
+      [](const io_completed& done) { done.then(done.failure); },
       [this](caf::get_atom) {
         update_permission();
         return rule_.hello();
@@ -101,7 +102,7 @@ private:
 
   void finish_poll() {
     update_permission();
-    if (auto found = rule_.on_poll(std::exchange(answers_, {}))) {
+    if (auto found = rule_.on_poll(std::exchange(answers_, {})); found && !awaits_disk()) {
       has_found_ = true;
       options_.service.report_status("the cluster is found");
       return options_.on_found(*found);
@@ -114,12 +115,28 @@ private:
     retry_.tried(clock().now());
   }
 
+  bool awaits_disk() const { return options_.reread && failed_read_at_ < started_at_ + max_read_outage; }
+
+  void reread() {
+    if (!options_.reread || std::exchange(is_rereading_, true))
+      return;
+    auto on_done = [this](const caf::error& failure) {
+      if (!failure && !has_found_)
+        return options_.host->fatal("the disk may work again, so the node must restart; it had waited because of "
+                                    + *rule_.own().defect);
+      is_rereading_ = false;
+      failed_read_at_ = clock().now();
+    };
+    options_.host->files().submit(disk::lane::bulk, options_.reread, {caf::actor_cast<caf::actor>(this), on_done});
+  }
+
   /// The first second has no log line, because nodes that start together always wait briefly.
   void on_tick() {
     delayed_send(this, std::chrono::seconds{1}, tick_atom_v);
     options_.service.report_alive();
     if (has_found_)
       return;
+    reread();
     options_.service.report_status(rule_.reason());
     if (std::exchange(logged_, rule_.reason()) == rule_.reason() && clock().now() < logged_at_ + repeat_warning_after)
       return;
@@ -168,6 +185,8 @@ private:
   std::string caller_; // the latest member that has dialled this node
   caf::actor_clock::time_point caller_expires_at_{};
   bool has_found_ = false;
+  bool is_rereading_ = false;
+  caf::actor_clock::time_point failed_read_at_ = started_at_;
   std::string logged_ = rule_.reason();
 };
 

@@ -291,7 +291,8 @@ caf::error hosted_node::start(std::function<void(const initial_cluster&)> on_fou
     add_role({embedded_client_name, options_.spawn_client(self().name, environment_, *start.config(), start.next_id())});
   if (!is_waiting())
     return start_roles();
-  actor_ = spawn_waiting_node({start.rule(), transport(), environment_, options_.service, std::move(on_found)});
+  actor_ = spawn_waiting_node(
+    {start.rule(), transport(), environment_, options_.service, std::move(on_found), start.reread(environment_->files())});
   options_.on_spawned(actor_);
   return caf::none;
 }

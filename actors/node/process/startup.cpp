@@ -5,6 +5,7 @@
 #include "synod/actors/node/storage/stored_commands.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
@@ -83,12 +84,16 @@ caf::error startup::load(disk& files) {
                   "session lifetime and state machine options are fixed",
                   path().string(), differs->first, differs->second));
   lost_file_ = directory_.defect() ? caf::error{} : find_lost_file(files, directory_);
-  if (auto problem = members_.read(files, path(), directory_.cluster_id()); problem && !defect())
+  if (!defect() && directory_.has_stored("acceptor"))
+    lost_file_ = read_log_end(files)();
+  if (auto problem = members_.read(files, path(), directory_.cluster_id()); problem && (!defect() || is_unreadable(lost_file_)))
     return problem;
   if (auto differs = members_.role_mismatch(*file_, id_))
     return invalid_input(*differs);
   if (!defect())
     config_ = std::make_shared<const cluster>(members_.now(*file_, id_));
+  else if (is_unreadable(lost_file_) && (!file_->self_healing || rule().peers().empty()))
+    return lost_file_; // The next start may succeed.
   else if (!file_->self_healing || rule().peers().empty())
     return invalid_input(fmt::format("{}. Put the latest data directory back. If it is lost and a majority runs, move this one "
                                      "aside, {}. Otherwise run synod-ctl restore",
@@ -97,6 +102,16 @@ caf::error startup::load(disk& files) {
                                        ? "list a running member in cluster_options::nodes, start the node, and call add_node()"
                                        : "start the node, and run synod-ctl apply"));
   return caf::none;
+}
+
+std::function<caf::error()> startup::read_log_end(disk& files) const {
+  const log_segments::options log{
+    .directory = path() / "acceptor", .cluster = file_->name, .node = name_, .cluster_id = directory_.cluster_id()};
+  return [&files, log] { return unreadable_log_end(files, log); };
+}
+
+std::function<caf::error()> startup::reread(disk& files) const {
+  return is_unreadable(lost_file_) ? read_log_end(files) : nullptr;
 }
 
 std::optional<std::string> startup::defect() const {
@@ -173,6 +188,9 @@ caf::error startup::count_start(disk& files) {
   if (auto problem = directory_.count_start(files))
     return problem;
   if (auto problem = known_->open(files, path()))
+    return problem;
+  // After a kill or a failed sync, only the page cache may have the members.
+  if (auto problem = members_.remember(files, path(), directory_.cluster_id())(); problem && !is_disk_full(problem))
     return problem;
   if (auto stored = read_message<schema::LastBackup>(files, path() / node_manager::last_backup_file)) // The file is optional.
     last_backup_ms_ = (*stored)->getTime();

@@ -44,6 +44,8 @@ public:
   /// Returns whether the directory is empty or unusable. The caller must then poll the peers of `rule`.
   bool must_wait() const { return directory_.is_empty() || defect(); }
   admission rule() const { return admission{{*file_, name_, random_, defect(), members_.has_left()}}; }
+  /// Returns `waiting_options::reread`, which is null unless the defect is a failed read. `files` must outlive the result.
+  std::function<caf::error()> reread(disk& files) const;
   /// Sets unusable data aside, and stores the cluster.
   caf::error enter(disk& files, const initial_cluster& found);
   /// Returns why no role may use the directory, or `nullopt`.
@@ -80,6 +82,7 @@ public:
   void note_stored(uint64_t revision) { known_->stored(revision); }
 
 private:
+  std::function<caf::error()> read_log_end(disk& files) const;
   caf::error count_start(disk& files);
   caf::error seal(disk& files, uint64_t random, uint64_t record_number);
   cluster file_with(node_id id, uint64_t cluster_id, const std::string& shared_settings) const;

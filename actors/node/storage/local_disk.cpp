@@ -2,9 +2,12 @@
 
 #include "synod/actors/node/storage/local_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/records/overwritten_file.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -15,6 +18,20 @@
 namespace synod {
 
 namespace fs = std::filesystem;
+
+namespace {
+
+/// Otherwise btrfs needs free space for each overwrite. The attribute works only for an empty file, and other file systems refuse
+/// it. It also disables the checksums of btrfs, but these files have their own.
+void disable_copy_on_write(int descriptor) {
+  int flags = 0;
+  if (::ioctl(descriptor, FS_IOC_GETFLAGS, &flags) != 0)
+    return;
+  flags |= FS_NOCOW_FL;
+  ::ioctl(descriptor, FS_IOC_SETFLAGS, &flags);
+}
+
+} // namespace
 
 // -- primitives ---------------------------------------------------------------
 
@@ -81,6 +98,8 @@ caf::expected<std::unique_ptr<disk::file>> local_disk::create(const fs::path& pa
   auto number = ::open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
   if (number < 0)
     return file_problem(path, "cannot create");
+  if (path.stem().extension() == overwritten_kind)
+    disable_copy_on_write(number);
   auto made = std::make_unique<local_file>(number, path, 0);
   made->write_in_order();
   return std::unique_ptr<file>{std::move(made)};

@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -29,9 +30,8 @@ uint64_t last_move(const configurations& all, node_id node) {
 } // namespace
 
 caf::error membership::read(disk& files, const std::filesystem::path& directory, uint64_t cluster_id) {
-  auto names = files.list(directory);
-  if (!names || std::find(names->begin(), names->end(), file_name) == names->end())
-    return caf::none; // `data_directory` reports an unreadable directory.
+  if (auto has_file = find_entry(files, directory, file_name); !has_file || !*has_file)
+    return has_file ? caf::error{} : has_file.error();
   auto found = read_message<schema::KnownConfigurations>(files, directory / file_name);
   if (!found)
     return found.error();

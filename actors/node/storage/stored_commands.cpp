@@ -1,6 +1,7 @@
 #include "synod/actors/node/storage/stored_commands.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/machine/layout.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -20,7 +21,8 @@ std::string with_checksum(const std::string& text) {
   return fmt::format("{:016x}\n{}", XXH3_64bits(text.data(), text.size()), text);
 }
 
-/// Returns an empty text if the file does not exist or is damaged. The caller then writes it again.
+/// Returns an empty text if the file does not exist or is damaged. The caller then writes it again. Returns an error if the
+/// file is unreadable.
 caf::expected<std::string> read_commands_file(disk& files, const std::filesystem::path& path) {
   auto names = files.list(path.parent_path());
   if (!names)
@@ -31,9 +33,10 @@ caf::expected<std::string> read_commands_file(disk& files, const std::filesystem
   if (!file)
     return file.error();
   std::string text(std::min((*file)->size(), max_commands_file_bytes), '\0');
-  auto failure = (*file)->read(0, std::as_writable_bytes(std::span{text}));
+  if (auto failure = (*file)->read(0, std::as_writable_bytes(std::span{text})))
+    return failure;
   auto lines = text.substr(text.find('\n') + 1);
-  return !failure && text == with_checksum(lines) ? lines : std::string{};
+  return text == with_checksum(lines) ? lines : std::string{};
 }
 
 /// Returns `text` with `own` as the layout of its version, or `invalid_input` if `own` conflicts with a stored layout. The layout
@@ -58,6 +61,8 @@ caf::expected<std::string> check_stored_commands(disk& files, const std::filesys
                                                  const machine_traits& machine, bool may_have_log) {
   auto path = data_directory / commands_file;
   auto stored = read_commands_file(files, path);
+  if (!stored && is_unreadable(stored.error())) // A bad block must not prevent the start. The next start may read the file.
+    return std::string{};
   if (!stored)
     return stored.error();
   auto versions = machine.supported_versions();

@@ -1,7 +1,9 @@
 #include "synod/actors/replica/failures/frontier_files.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
+#include "synod/actors/role/records/overwritten_file.hpp"
 
 namespace synod {
 
@@ -113,8 +115,10 @@ frontier_note frontier_files::read_note(disk& files, const std::filesystem::path
 caf::error frontier_files::open_note() {
   auto path = directory_ / note_file;
   auto opened = files_->open(path);
+  if (!opened && !is_missing_file(opened.error()))
+    return opened.error();
   if (const std::vector<std::byte> block(disk::block_bytes); !opened || (*opened)->size() != block.size()) {
-    if (auto failure = write_atomically(*files_, path, block))
+    if (auto failure = create_for_overwrites(*files_, path, block, block.size()))
       return failure;
     opened = files_->open(path);
   }

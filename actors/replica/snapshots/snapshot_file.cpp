@@ -3,6 +3,7 @@
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/machine/storage_format.hpp"
 #include "synod/actors/role/records/record_window.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
@@ -28,6 +29,13 @@ caf::error damaged(const fs::path& path, size_t offset, const std::string& what)
                          path.string() + ": offset " + std::to_string(offset) + ": " + what + ": the snapshot is damaged");
 }
 
+/// Returns the error for a failed read. Only a failure of the device makes the file unusable, and that may pass.
+caf::error failed_read(const caf::error& failure) {
+  if (!is_unreadable(failure))
+    return failure;
+  return caf::make_error(caf::sec::invalid_argument, text_of(failure) + ": the snapshot is unreadable", int32_t{EIO});
+}
+
 /// Reads the records of a snapshot in order.
 class snapshot_reader {
 public:
@@ -38,7 +46,7 @@ public:
   caf::expected<std::optional<record_view>> next() {
     auto found = bytes_.record(end_);
     if (!found)
-      return wrong(text_of(found.error()));
+      return failed_read(found.error());
     if (!*found)
       return found;
     auto& head = **found;
@@ -294,11 +302,18 @@ caf::expected<uint64_t> check_snapshot_part(const disk::file& file, const fs::pa
                                             uint64_t end) {
   while (offset < end) {
     std::array<std::byte, record_header_bytes> header;
+    if (offset + header.size() > file.size())
+      return damaged(path, offset, "the file is too short");
     if (auto failure = file.read(offset, header))
-      return damaged(path, offset, text_of(failure));
+      return failed_read(failure);
     auto bytes = record_header_bytes + std::min(content_bytes(header), record_limit_bytes);
-    if (bytes > file.size() - offset || !read_record(file, path, {0, offset, bytes}, token))
-      return damaged(path, offset, "a record is invalid or unreadable");
+    if (bytes > file.size() - offset)
+      return damaged(path, offset, "the file is too short");
+    std::vector<uint64_t> words(bytes / sizeof(uint64_t));
+    if (auto failure = file.read(offset, std::as_writable_bytes(std::span{words})))
+      return failed_read(failure);
+    if (auto found = record_in(std::as_bytes(std::span{words}), token); !found || found->bytes() != bytes)
+      return damaged(path, offset, "a record is invalid");
     offset += bytes;
   }
   return offset;

@@ -51,7 +51,8 @@ struct snapshot_description {
 };
 
 // The following functions block. Their errors name the file, and the offset where useful. `caf::sec::invalid_argument` means that
-// the file is damaged or has an unreadable block, or has another format version. A file of another origin must not be deleted.
+// the file is damaged, or has another format version, or `is_unreadable`. An unreadable file may be intact, and neither it nor a
+// file of another origin must be deleted.
 
 /// Reads the header of a snapshot of any origin.
 caf::expected<snapshot_description> describe_snapshot(disk& files, const std::filesystem::path& path);

@@ -1,21 +1,13 @@
 #include "synod/actors/replica/snapshots/snapshot_sender.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 
 #include <xxhash.h>
 
 #include <algorithm>
 
 namespace synod {
-
-namespace {
-
-bool is_missing(disk& files, const std::filesystem::path& path) {
-  auto names = files.list(path.parent_path());
-  return names && !std::ranges::contains(*names, path.filename().string());
-}
-
-} // namespace
 
 uint64_t chunk_checksum(capnp::Data::Reader bytes, log_token token, uint64_t offset) {
   return XXH3_64bits_withSeed(bytes.begin(), bytes.size(), token + offset);
@@ -85,7 +77,7 @@ std::optional<disk_work> snapshot_sender::next_read(const requester& to, const s
                into = found->bytes, checked = found->checked]() -> caf::error {
     auto file = files.open(path);
     if (!file)
-      return is_missing(files, path) ? invalid_input(path.string() + ": was deleted") : file.error();
+      return is_missing_file(file.error()) ? invalid_input(path.string() + ": was deleted") : file.error();
     // A transfer that has expired knows no record boundary. If its receiver finds damage, the next transfer starts at offset 0.
     if (*checked >= offset) {
       auto next = check_snapshot_part(**file, path, token, *checked, offset + into->size());

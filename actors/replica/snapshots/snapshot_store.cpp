@@ -2,6 +2,7 @@
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -16,7 +17,8 @@ snapshot_store::snapshot_store(disk& files, options opts, inventory existing, ui
     random_{static_cast<std::minstd_rand::result_type>(seed)},
     kept_{std::move(existing.kept)},
     retry_{first_pause, last_pause},
-    refused_{std::move(existing.refused)} {
+    refused_{std::move(existing.refused)},
+    unreadable_{std::move(existing.unreadable)} {
   for (auto& path : refused_)
     want(snapshot_slot(path.filename()).value_or(0));
   set_threshold();
@@ -101,11 +103,38 @@ disk_work snapshot_store::finish() {
   return {disk::lane::bulk, [to = file_] { return to ? to->finish() : caf::error{}; }};
 }
 
+std::optional<disk_work> snapshot_store::next_reread(slot_number slot_out, time_point now) {
+  if (in_flight_ != work::none || !is_reread_due(slot_out, now))
+    return std::nullopt;
+  if (!std::exchange(reread_at_, now + reread_pause))
+    return std::nullopt; // Other replicas usually help sooner, and that needs no restart.
+  auto ahead = std::ranges::count_if(unreadable_, [&](auto& file) { return file.slot_out > slot_out; });
+  rereading_ = unreadable_[unreadable_.size() - 1 - rereads_++ % static_cast<size_t>(ahead)];
+  in_flight_ = work::reread;
+  auto read = [&files = files_, path = snapshot_path(options_.directory, rereading_->slot_out),
+               offset = rereading_->readable_bytes]() -> caf::error {
+    auto file = files.open(path);
+    if (!file)
+      return file.error();
+    // The job continues at the last failure, so that a bad block does not cause a read of the whole file each time.
+    for (std::vector<std::byte> buffer(256u << 10); *offset < (*file)->size();) {
+      auto part = std::span{buffer}.first(std::min(buffer.size(), (*file)->size() - *offset));
+      if (auto failure = (*file)->read(*offset, part))
+        return failure;
+      *offset += part.size();
+    }
+    return caf::none;
+  };
+  return disk_work{disk::lane::bulk, std::move(read)};
+}
+
 caf::error snapshot_store::done(const caf::error& failure, time_point now) {
   auto what = std::exchange(in_flight_, work::none);
   if (what == work::remove)
     return failure ? with_context("cannot remove an old snapshot", failure) : caf::error{};
-  if (what == work::abandoned)
+  if (what == work::reread && !failure)
+    returned_ = rereading_;
+  if (what == work::abandoned || what == work::reread)
     return caf::none;
   if (failure) {
     mark_rare<"snapshots: a write fails">();
@@ -158,8 +187,12 @@ void snapshot_store::add(const snapshot_info& info) {
   auto& files = obsolete_.files;
   std::erase(files, path_of(info));
   retire_old();
-  files.insert(files.end(), refused_.begin(), refused_.end());
-  refused_.clear();
+  // An unreadable snapshot of a later slot may be the last copy of truncated slots.
+  std::erase_if(unreadable_, [&](auto& file) { return file.slot_out <= info.slot_out; });
+  for (auto& path : std::exchange(refused_, {})) {
+    auto stays = std::ranges::contains(unreadable_, snapshot_slot(path.filename()), &unreadable_file::slot_out);
+    (stays ? refused_ : files).push_back(path);
+  }
 }
 
 void snapshot_store::discard_all() {
@@ -168,13 +201,16 @@ void snapshot_store::discard_all() {
   wanted_ = 0;
 }
 
-bool snapshot_store::replace_damaged(log_token token) {
+bool snapshot_store::replace_damaged(log_token token, const caf::error& why) {
   auto* info = find(token);
   if (!info)
     return false;
   ++damaged_;
   want(info->slot_out);
   refused_.push_back(path_of(*info));
+  if (is_unreadable(why))
+    unreadable_.insert(std::ranges::upper_bound(unreadable_, info->slot_out, {}, &unreadable_file::slot_out),
+                       {info->slot_out, why});
   kept_.erase(kept_.begin() + (info - kept_.data()));
   return true;
 }
@@ -243,6 +279,8 @@ caf::expected<snapshot_store::inventory> find_snapshots(disk& files, const std::
     } else if (info.error() == caf::sec::invalid_argument) {
       found.problems.push_back(text_of(info.error()));
       found.refused.push_back(path);
+      if (is_unreadable(info.error()))
+        found.unreadable.push_back({slot, info.error()});
     } else {
       return info.error(); // A file that cannot be opened may be intact.
     }

@@ -44,11 +44,19 @@ public:
   static constexpr auto& held_limit_bytes = shrinkable<"snapshots: held bytes", 64u << 20, 256>();
   static constexpr uint64_t work_per_byte = 32;
 
+  /// A snapshot that was refused because of a failed read.
+  struct unreadable_file {
+    slot_number slot_out = 0;
+    caf::error failure;
+    std::shared_ptr<size_t> readable_bytes = std::make_shared<size_t>(0); ///< accessed only by disk jobs
+  };
+
   /// The snapshot files that `find_snapshots` found at the start.
   struct inventory {
     std::vector<snapshot_info> kept;            ///< oldest first
     std::vector<std::filesystem::path> refused; ///< unusable files; removed once a new snapshot exists
     std::vector<std::string> problems;          ///< one error text for each of them
+    std::vector<unreadable_file> unreadable{};  ///< those of them that may be intact
   };
   /// `files` must outlive this object and all its disk jobs.
   snapshot_store(disk& files, options opts, inventory existing, uint64_t seed);
@@ -81,7 +89,7 @@ public:
   }
   /// Returns true if no snapshot is due or in progress, and no file may have to be removed.
   bool is_idle(slot_number slot_out, time_point now) const {
-    return !source_ && obsolete_.empty() && pinned_.empty() && !due(slot_out, now);
+    return !source_ && obsolete_.empty() && pinned_.empty() && !due(slot_out, now) && !is_reread_due(slot_out, now);
   }
   /// `database_bytes` is the size of a state on disk. Its log of changes may grow during the snapshot, which needs free space.
   void begin(std::unique_ptr<state_snapshot> content, uint64_t database_bytes = 0, time_point now = {});
@@ -108,6 +116,15 @@ public:
   /// Call when the disk job has finished or failed. Returns an error for the log if the job has failed.
   caf::error done(const caf::error& failure, time_point now);
 
+  /// Returns a job that reads an unreadable snapshot again, if one is ahead of `slot_out`. Such a replica may wait forever,
+  /// because all others have started during the same outage. Returns `nullopt` if no such job is due. Call `done` after it.
+  std::optional<disk_work> next_reread(slot_number slot_out, time_point now);
+  /// Returns the earlier error of a snapshot that is ahead of `slot_out` and has become readable, or no error.
+  caf::error returned_snapshot(slot_number slot_out) const {
+    return returned_ && returned_->slot_out > slot_out ? returned_->failure : caf::error{};
+  }
+  bool has_unreadable() const { return !unreadable_.empty(); }
+
   /// Returns whether a snapshot could not be written, and no later one is complete.
   bool has_failed() const { return has_failed_; }
   /// Returns whether the pause after such a failure still lasts.
@@ -123,8 +140,8 @@ public:
   /// snapshot has proved usable.
   void retire_old();
   /// Stops counting a damaged snapshot, and requests a new one. The file stays until that is complete. Returns false if the
-  /// snapshot is not kept.
-  bool replace_damaged(log_token token);
+  /// snapshot is not kept. If `why` is a failed read, only a snapshot of the same or a later slot replaces the file.
+  bool replace_damaged(log_token token, const caf::error& why = {});
 
   // -- kept snapshots
 
@@ -159,6 +176,8 @@ private:
   static constexpr std::chrono::milliseconds first_pause{1000}; // until a failed snapshot is retried
   static constexpr std::chrono::milliseconds last_pause{60'000};
 
+  static constexpr std::chrono::seconds reread_pause{2};
+
   /// Files that wait for removal.
   struct obsolete_files {
     std::vector<std::filesystem::path> files;
@@ -169,6 +188,9 @@ private:
   uint64_t min_threshold_bytes() const { return std::max<uint64_t>(options_.after_bytes, latest_bytes() / 4); }
   bool is_wanted(slot_number slot_out) const {
     return (kept_.empty() ? 0 : kept_.back().slot_out) < wanted_ && wanted_ <= slot_out;
+  }
+  bool is_reread_due(slot_number slot_out, time_point now) const {
+    return !unreadable_.empty() && unreadable_.back().slot_out > slot_out && (!reread_at_ || now >= *reread_at_);
   }
   void set_threshold();
   void drop_pins_before(time_point end);
@@ -197,11 +219,16 @@ private:
   std::unique_ptr<state_snapshot> source_;
   snapshot_info in_progress_;             // describes the file that is being written
   std::shared_ptr<unfinished_file> file_; // accessed only by disk jobs; null if only the digest is needed
-  enum class work : uint8_t { none, remove, write, finish, abandoned };
+  enum class work : uint8_t { none, remove, write, finish, abandoned, reread };
   work in_flight_ = work::none;
   obsolete_files obsolete_;
   std::vector<std::filesystem::path> refused_;
   uint64_t damaged_ = refused_.size();
+  std::vector<unreadable_file> unreadable_; // by slot; also in `refused_`
+  std::optional<time_point> reread_at_;     // `nullopt` until the first job is scheduled
+  size_t rereads_ = 0;
+  std::optional<unreadable_file> rereading_;
+  std::optional<unreadable_file> returned_;
   std::map<log_token, time_point> pinned_;
 };
 

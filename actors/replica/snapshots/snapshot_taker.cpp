@@ -50,6 +50,8 @@ std::optional<disk_work> snapshot_taker::next_write(bool may_start, time_point n
     local_.give_up_for_memory(now);
   }
   auto work = local_.next_work(background_.has_output());
+  if (!work)
+    work = local_.next_reread(execution_.slot_out(), now);
   background_.run(now); // The state machine produces the next chunk while the disk writes this one.
   return work;
 }
@@ -83,6 +85,9 @@ std::optional<state_digest> snapshot_taker::on_written(const caf::error& failure
   auto digests_before = local_.digests();
   if (auto problem = local_.done(failure, now))
     host_.log().error("replica: {}", text_of(problem));
+  if (auto earlier = local_.returned_snapshot(execution_.slot_out()))
+    host_.fatal("replica: a snapshot is readable again, and a restart loads it; the start had failed to read "
+                + text_of(earlier));
   if (local_.digests() == digests_before)
     return std::nullopt;
   events_.changed("done with its snapshot", "the file is synced", {{"durable_below", points().older}});

@@ -2,6 +2,7 @@
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -162,6 +163,8 @@ caf::error state_directory::build(replicated_state& into, slot_number snapshot, 
   auto unfinished = directory_ / fmt::format("{}{}", name, unfinished_suffix);
   auto& storage = storage_of(into);
   auto leftovers = files_->list(unfinished);
+  if (!leftovers && !is_missing_file(leftovers.error()))
+    return leftovers.error();
   auto failure = leftovers && !leftovers->empty() ? files_->remove(unfinished) : caf::error{};
   if (!failure)
     failure = files_->make_directory(unfinished);

@@ -105,7 +105,7 @@ state_loader::outcome state_loader::skip_damaged(const caf::error& damage) {
   host_.log().error("replica: {}", text_of(damage));
   if (skipped_problem_.empty())
     skipped_problem_ = text_of(damage);
-  local_.replace_damaged(file_->token);
+  local_.replace_damaged(file_->token, damage);
   if (!local_.latest() && !options_.directory)
     return start_empty();
   file_ = local_.latest() ? *local_.latest() : snapshot_info{};
@@ -114,7 +114,8 @@ state_loader::outcome state_loader::skip_damaged(const caf::error& damage) {
 
 state_loader::outcome state_loader::start_empty() {
   if (options_.is_alone) {
-    failure_ = invalid_input(skipped_problem_ + ": no snapshot can be used, and there is no other replica to fetch one from");
+    failure_ = (local_.has_unreadable() ? runtime_failure : invalid_input)(
+      skipped_problem_ + ": no snapshot can be used, and there is no other replica to fetch one from");
     return outcome::failed;
   }
   host_.log().error(
@@ -125,8 +126,9 @@ state_loader::outcome state_loader::start_empty() {
 
 state_loader::outcome state_loader::start_damaged(const std::string& damage) {
   if (options_.is_alone) {
-    failure_ = invalid_input((skipped_problem_.empty() ? damage + ": the database is damaged" : skipped_problem_ + "; " + damage)
-                             + ", and there is no other replica; restore a backup");
+    failure_ = (local_.has_unreadable() ? runtime_failure : invalid_input)(
+      (skipped_problem_.empty() ? damage + ": the database is damaged" : skipped_problem_ + "; " + damage)
+      + ", and there is no other replica; restore a backup");
     return outcome::failed;
   }
   mark_rare<"replica: starts with a damaged database">();

@@ -1,5 +1,7 @@
 #include "synod/actors/role/records/durable_message.hpp"
 
+#include "synod/actors/role/disk_errors.hpp"
+#include "synod/actors/role/records/overwritten_file.hpp"
 #include "synod/actors/role/records/salvaged_file.hpp"
 
 #include <xxhash.h>
@@ -61,52 +63,71 @@ caf::expected<std::vector<uint64_t>> read_all(const disk::file& file, const std:
 }
 
 struct stored_copies {
-  size_t words = 0; // of one copy; 0 if the file has no intact copy
+  std::vector<uint64_t> words; // of the whole file; empty if it has no intact copy
   bool second_is_intact = false;
 };
 
-stored_copies copies_of(const disk::file& file, const std::filesystem::path& path) {
-  auto words = read_all(salvaged_file{file}, path);
+caf::expected<stored_copies> copies_of(const disk::file& file, const std::filesystem::path& path) {
+  const salvaged_file salvaged{file};
+  auto words = read_all(salvaged, path);
+  if (salvaged.last_failure() && !is_unreadable(salvaged.last_failure()))
+    return salvaged.last_failure();
   if (!words || !words_of_copies(*words))
-    return {};
-  return {words->size() / 2, words_of_copy(std::span{*words}.last(words->size() / 2)).has_value()};
+    return stored_copies{};
+  auto second_is_intact = words_of_copy(std::span{*words}.last(words->size() / 2)).has_value();
+  return stored_copies{std::move(*words), second_is_intact};
 }
 
-/// Returns the file content with both copies.
-std::vector<uint64_t> encode_copies(std::span<const uint64_t> words, size_t copy_words) {
-  std::vector<uint64_t> both(2 * copy_words);
-  both[1] = words.size();
-  std::copy(words.begin(), words.end(), both.begin() + head_words);
-  both[0] = sum_of(std::span{both}.subspan(1, words.size() + 1));
-  std::copy_n(both.begin(), copy_words, both.begin() + static_cast<ptrdiff_t>(copy_words));
-  return both;
+caf::error write_and_sync(disk::file& to, size_t offset, std::span<const std::byte> bytes) {
+  auto failure = to.write(offset, {&bytes, 1});
+  return failure ? failure : to.sync();
+}
+
+/// Returns whether an interrupted write could leave neither the old nor the new content. A disk writes each sector atomically.
+bool may_tear(std::span<const std::byte> before, std::span<const std::byte> after) {
+  constexpr size_t sector_bytes = 512;
+  return !std::ranges::equal(before.subspan(sector_bytes), after.subspan(sector_bytes));
+}
+
+caf::error overwrite_copies(disk::file& file, const stored_copies& stored, std::span<const std::byte> copy) {
+  auto before = std::as_bytes(std::span{stored.words});
+  auto first = stored.second_is_intact ? 0 : copy.size(); // Never overwrite the only intact copy.
+  auto second = copy.size() - first;
+  // After a kill or a failed sync, a copy may be intact only in the page cache.
+  if (may_tear(before.subspan(first, copy.size()), copy))
+    if (auto failure = write_and_sync(file, second, before.subspan(second, copy.size())))
+      return failure;
+  auto failure = write_and_sync(file, first, copy); // A crash must not tear both copies.
+  return failure ? failure : write_and_sync(file, second, copy);
+}
+
+std::vector<uint64_t> encode_copy(std::span<const uint64_t> words, size_t copy_words) {
+  std::vector<uint64_t> copy(copy_words);
+  copy[1] = words.size();
+  std::copy(words.begin(), words.end(), copy.begin() + head_words);
+  copy[0] = sum_of(std::span{copy}.subspan(1, words.size() + 1));
+  return copy;
 }
 
 } // namespace
 
 caf::error write_in_place(disk& files, const std::filesystem::path& path, const block_ptr& content) {
   auto words = content->words();
-  auto file = files.open(path); // If this fails, a new file replaces the old one.
+  auto file = files.open(path);
+  if (!file && !is_missing_file(file.error()))
+    return file.error();
   auto stored = file ? copies_of(**file, path) : stored_copies{};
-  auto copy_words = stored.words;
+  if (!stored)
+    return stored.error();
+  auto copy_words = stored->words.size() / 2;
   auto is_in_place = head_words + words.size() <= copy_words;
   if (!is_in_place)
     copy_words = (head_words + words.size() + words_to_grow + unit_words - 1) / unit_words * unit_words;
   if (2 * copy_words * sizeof(uint64_t) > durable_message_limit_bytes)
     return write_message(files, path, content);
-  auto both = encode_copies(words, copy_words);
-  auto bytes = std::as_bytes(std::span{both});
-  if (!is_in_place)
-    return write_atomically(files, path, bytes);
-  auto start = stored.second_is_intact ? 0 : bytes.size() / 2; // Never overwrite the only intact copy.
-  for (auto offset : {start, bytes.size() / 2 - start}) {
-    auto copy = bytes.subspan(offset, bytes.size() / 2);
-    if (auto failure = (*file)->write(offset, {&copy, 1}))
-      return failure;
-    if (auto failure = (*file)->sync()) // A crash must not tear both copies.
-      return failure;
-  }
-  return caf::none;
+  auto encoded = encode_copy(words, copy_words);
+  auto copy = std::as_bytes(std::span{encoded});
+  return is_in_place ? overwrite_copies(**file, *stored, copy) : create_for_overwrites(files, path, copy, 2 * copy.size());
 }
 
 caf::expected<std::vector<uint64_t>> read_message_words(disk& files, const std::filesystem::path& path) {

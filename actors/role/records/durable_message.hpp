@@ -20,7 +20,7 @@ caf::error write_message(disk& files, const std::filesystem::path& path, const b
 /// message outgrows its half, or the file has another format, the file is replaced atomically, with space to grow. If two copies
 /// would exceed `durable_message_limit_bytes`, this function calls `write_message`, which stores only one.
 ///
-/// A reader may see a message that a killed process wrote but did not sync. Write the message again before relying on it.
+/// A reader may see a message that a killed process did not sync, or whose sync has failed. Write it again before relying on it.
 caf::error write_in_place(disk& files, const std::filesystem::path& path, const block_ptr& content);
 constexpr size_t copy_unit_bytes = 4096;
 

@@ -2,14 +2,15 @@
 #pragma once
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/disk.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 
 #include <algorithm>
 #include <set>
 
 namespace synod {
 
-/// A view of a file whose `read` never fails: unreadable blocks read as zeros.
+/// A view of a file whose `read` never fails: unreadable blocks read as zeros. Their data may be intact, so the caller must ask
+/// `is_readable` before it concludes anything from an invalid content.
 class salvaged_file : public disk::file {
 public:
   explicit salvaged_file(const disk::file& source) : source_{source} {}
@@ -28,7 +29,8 @@ public:
       if (is_readable(offset, part.size())) // A failing read may take seconds, so it is not repeated.
         if (auto failure = source_.read(offset, part)) {
           unreadable_.insert(offset / disk::block_bytes);
-          last_failure_ = failure;
+          if (!last_failure_ || is_unreadable(last_failure_))
+            last_failure_ = failure;
         }
       if (!is_readable(offset, part.size()))
         std::fill(part.begin(), part.end(), std::byte{0});
@@ -43,6 +45,8 @@ public:
     auto block = unreadable_.lower_bound(offset / disk::block_bytes);
     return block == unreadable_.end() || *block * disk::block_bytes >= offset + bytes;
   }
+  const std::set<size_t>& unreadable_blocks() const { return unreadable_; }
+  /// Returns the error of a failed read. It `is_unreadable` only if all failures were those of the device.
   const caf::error& last_failure() const { return last_failure_; }
 
 private:

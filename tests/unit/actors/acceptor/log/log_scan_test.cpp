@@ -133,8 +133,76 @@ TEST_CASE("an unreadable block loses only the records in it, and is reported") {
     auto log = scan_log(*files, segments, visit);
     REQUIRE(log);
     REQUIRE(found == readable);
-    CHECK(log->missing.empty());
+    auto hides_end = bad + disk::block_bytes > positions.back().offset; // Further records could follow the mark in that block.
+    CHECK(log->missing.size() == (hides_end ? 1 : 0));
+    CHECK(static_cast<bool>(log->unknown_end) == hides_end);
     CHECK(log->damage.size() == 1);
+  }
+}
+
+TEST_CASE("whichever block is unreadable at a start, the next start finds every record, and no damage") {
+  constexpr size_t segment_bytes = 4 * disk::block_bytes;
+  const log_segments::options options{"/log", "test", "a", segment_bytes, 0x5eed};
+  simulation::simulated_disk on{1, 0};
+  auto files = on.plug();
+  opened_log first{*files, options};
+  for (int64_t i = 1; i <= 200; ++i) {
+    first.log->append(record_kind::pvalue, numbered(i));
+    REQUIRE(!(i % 40 == 0 ? first.log->settle() : caf::error{}));
+    REQUIRE(!(i == 120 ? first.log->mark().run() : caf::error{}));
+  }
+  const auto intact = on.copy();
+  int refused = 0, doubted = 0;
+  for (uint64_t segment = 1; segment <= first.log->last_segment() + 1; ++segment)
+    for (size_t offset = 0; offset < segment_bytes; offset += disk::block_bytes) {
+      on.put_back(intact);
+      on.refuse_reads(log_segments{options}.path_of(segment), offset, offset + 1);
+      auto has_unknown_end = static_cast<bool>(unreadable_log_end(*files, options));
+      const opened_log during{*files, options};
+      CHECK(has_unknown_end == !during.log);
+      if (during.log) {
+        CHECK((during.found.size() == 200 || during.log->lacks_unreadable_records()));
+        doubted += during.log->lacks_unreadable_records() ? 1 : 0;
+        during.log->release_before(during.positions.front().segment);
+        auto release = during.log->next_release();
+        REQUIRE(!(release ? release->run() : caf::error{}));
+      } else {
+        ++refused;
+        CHECK(during.failure == caf::sec::runtime_error);
+        CHECK(on.copy() == intact);
+      }
+      on.end_outage();
+      const opened_log after{*files, options};
+      REQUIRE(after.log);
+      CHECK(after.found == numbers(1, 200));
+      CHECK(!after.log->lost());
+    }
+  CHECK(refused > 1);
+  CHECK(doubted > 1);
+}
+
+TEST_CASE_FIXTURE(fixture, "the segment of unreadable records stays until their slots are truncated") {
+  on.refuse_reads(path_of(1));
+  const opened_log opened{*files, options};
+  REQUIRE(opened.log);
+  auto& log = *opened.log;
+  log.release_before(opened.positions.front().segment);
+  CHECK(!log.next_release());
+  CHECK(!log.retry_unreadable().run());
+  on.end_outage();
+  CHECK(log.retry_unreadable().run());
+  builder<schema::Truncation> truncation;
+  truncation->setFirstKept(log.lost().max_slot + 1);
+  log.append(record_kind::truncation, truncation.finish().content());
+  REQUIRE(!log.settle());
+  log.release_before(opened.positions.front().segment);
+  CHECK(log.next_release());
+}
+
+TEST_CASE_FIXTURE(fixture, "no single failed read makes a file of the log count as missing") {
+  for (uint64_t skipped = 0; skipped < 30; ++skipped) {
+    on.fail_once(simulation::disk_operation::read, skipped);
+    CHECK(!missing_log_file(*files, "/log"));
   }
 }
 

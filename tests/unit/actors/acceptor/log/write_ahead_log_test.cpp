@@ -374,6 +374,35 @@ TEST_CASE("the log survives a power failure while a start removes two unused seg
   }
 }
 
+TEST_CASE_FIXTURE(fixture, "if a full disk refuses overwrites, the write and the release are repeated") {
+  auto x = open();
+  auto& log = *x.log;
+  int64_t last = 0;
+  while (log.last_segment() < 4)
+    log.append(record_kind::pvalue, numbered(++last));
+  REQUIRE(!log.settle());
+  log.set_disk_full(true);
+  on.behaviour().copies_on_write = true;
+  on.fill(0);
+  log.append(record_kind::pvalue, numbered(++last));
+  CHECK(is_disk_full(log.next_write()->append()));
+  log.write_failed();
+  CHECK_FALSE(log.has_space(record_kind::truncation, 100, false));
+  log.release_before(4);
+  CHECK(is_disk_full(log.next_release()->run()));
+  log.release_failed();
+  CHECK_FALSE(log.next_release());
+
+  on.fill(std::nullopt);
+  REQUIRE(!log.repeat_write()->append());
+  CHECK_FALSE(log.repeat_write());
+  log.written();
+  log.try_release_again();
+  REQUIRE(!log.next_release()->run());
+  CHECK_FALSE(on.copy().contains(log_segments{options}.path_of(1)));
+  CHECK(open().found.back() == last);
+}
+
 TEST_CASE_FIXTURE(fixture, "on a full disk, records wait for their segment until a retry succeeds") {
   auto x = open();
   auto& log = *x.log;
@@ -382,7 +411,7 @@ TEST_CASE_FIXTURE(fixture, "on a full disk, records wait for their segment until
   REQUIRE(segment);
   CHECK(is_disk_full(segment->run()));
   log.segment_failed();
-  CHECK(log.lacks_segment());
+  CHECK(log.lacks_space());
   CHECK_FALSE(log.next_segment());
   int64_t last = 0;
   while (log.last_segment() == 1)
@@ -393,7 +422,7 @@ TEST_CASE_FIXTURE(fixture, "on a full disk, records wait for their segment until
     on.fill(std::nullopt);
     log.try_segment_again();
     REQUIRE(!log.settle());
-    CHECK_FALSE(log.lacks_segment());
+    CHECK_FALSE(log.lacks_space());
     CHECK(open().found == numbers(1, last));
   }
   SUBCASE("the log is reopened on the full disk") {

@@ -137,4 +137,35 @@ TEST_CASE("a completed write survives a power failure at any time") {
   CHECK(newer > 10); // Some interrupted writes took effect.
 }
 
+TEST_CASE("a long message survives a failed sync, a restart, and a power failure during the next write") {
+  auto write = [](disk& files, char letter) {
+    builder<schema::Identity> content{4000};
+    content->setSharedSettings(std::string(3000, letter));
+    return write_in_place(files, "/data/long", content.finish().content());
+  };
+  for (uint64_t seed = 0; seed < 300; ++seed) {
+    simulation::simulated_disk on{seed, 0};
+    on.behaviour().torn = true;
+    REQUIRE(!write(*on.plug(), 'a'));
+    on.fail_once(simulation::disk_operation::sync, seed % 3);
+    std::ignore = write(*on.plug(), 'b');
+    on.cancel_failures();
+    auto restarted = on.plug();
+    on.unplug_after(seed / 3 % 6);
+    std::ignore = write(*restarted, 'c');
+    on.cut_power();
+    REQUIRE_MESSAGE(read_message<schema::Identity>(*on.plug(), "/data/long"), "seed ", seed);
+  }
+}
+
+TEST_CASE_FIXTURE(fixture, "a file that cannot be opened is not replaced, and one that cannot be read is not damaged") {
+  REQUIRE(!write(1));
+  on.fail_once(simulation::disk_operation::read);
+  CHECK(write(2));
+  on.refuse_reads();
+  CHECK(read_message_words(*files, "/data/number").error() == caf::sec::runtime_error);
+  on.end_outage();
+  CHECK(read() == 1);
+}
+
 } // namespace synod::durable_message_test
