@@ -16,7 +16,7 @@ namespace synod::simulation {
 
 caf::error parse_options(program_options& parsed, int argc, char** argv) {
   auto& [options, known_stories, runs, jobs, trace_file, stories, export_file, views, http_port, prints_marks] = parsed;
-  std::string faults = "all", story_name;
+  std::string faults = "all", story_name, failing;
   unsigned nodes = 0, clients = 0, seconds = 60;
   jobs = std::max(1u, std::thread::hardware_concurrency());
   CLI::App app{"Runs the real roles in virtual time, injects faults, and checks the Paxos invariants after every step.",
@@ -41,9 +41,14 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
     app.add_flag(
       "--data-types", options.always_has_data_types,
       "Add clients that use collections, blocking commands and subscriptions to every run (default: to half of the runs)");
+  auto* sweep =
+    app.add_flag("--sweep", options.is_swept,
+                 "Repeat the run for each read, write and sync of its disks, and fail that operation once. Changes the "
+                 "defaults to --virtual-seconds=1 --nodes=3 --clients=2 --faults=eviction");
+  auto* fail = app.add_option("--fail", failing, "Repeat one run of a sweep, such as b:sync:17 or all:read:0")->excludes(sweep);
   if (!options.user_workload)
     app.add_option("--scenario", story_name, "Run this scenario, or 'all', instead of random clients and faults")
-      ->excludes("--nodes", "--clients", "--faults", "--virtual-seconds", "--data-types");
+      ->excludes("--nodes", "--clients", "--faults", "--virtual-seconds", "--data-types", "--sweep", "--fail");
   app.add_option("--trace", trace_file, "Write every event of one run to this file; - is standard output");
   app.add_option("--export", export_file, "Write one run to this HTML file, which shows it step by step in a browser")
     ->excludes("--trace");
@@ -71,6 +76,18 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   app.footer(footer);
   if (auto problem = parse_command_line(app, argc, argv))
     return problem;
+  if (fail->count() > 0) {
+    options.failing = failing_operation::parse(failing);
+    if (!options.failing)
+      return invalid_input("--fail: expected NODE:KIND:NUMBER with read, write or sync, found '" + failing + "'");
+    options.is_swept = true;
+  }
+  if (options.is_swept) {
+    faults = app.count("--faults") > 0 ? faults : "eviction";
+    seconds = app.count("--virtual-seconds") > 0 ? seconds : 1;
+    nodes = nodes > 0 ? nodes : 3;
+    clients = clients > 0 ? clients : 2;
+  }
   options.draws_faults = faults.starts_with("all") || faults.starts_with('-');
   if (auto problem = parse_faults(faults, options.faults))
     return invalid_input(*problem + "\nSee " + options.program + " --help.");

@@ -7,6 +7,7 @@
 #include "synod/apps/simulation/program_options.hpp"
 #include "synod/apps/simulation/runs/processes.hpp"
 #include "synod/apps/simulation/runs/shrink.hpp"
+#include "synod/apps/simulation/runs/sweep.hpp"
 #include "synod/apps/simulation/scenarios/scenario.hpp"
 #include "synod/apps/simulation/view/view.hpp"
 #include "synod/apps/web_ui/static_source.hpp"
@@ -77,10 +78,10 @@ int report(const run_options& options, const failure& failed, const registry& kn
       return exit_status::failed; // Shrinking would wait for the timeout many times.
     default:
       print_to(stdout, "seed {} breaks {}{}\n", failed.seed, failed.what.invariant,
-               options.story ? "" : "; making it smaller ...");
+               options.story || options.is_swept ? "" : "; making it smaller ...");
   }
   std::fflush(stdout);
-  auto small = options.story ? failing : shrink(failing, failed.what, known);
+  auto small = options.story || options.is_swept ? failing : shrink(failing, failed.what, known);
   print_to(stdout, "\n");
   run_in_child(small, known, true);
   print_to(stdout, "\nTo repeat it:     {}\nAs it was found:  {}\n", command_line(small), command_line(failing));
@@ -154,6 +155,30 @@ int run_scenarios(const program_options& given, const registry& known) {
   return std::fflush(stdout) == 0 ? status : exit_status::failed;
 }
 
+/// Runs one seed, and then again for each of its disk operations.
+int sweep(run_options options, unsigned jobs, const registry& known) {
+  if (auto undisturbed = run_in_child(options, known); undisturbed.what != outcome::kind::passed)
+    return report(options, {options.seed, undisturbed}, known);
+  auto operations = operations_to_sweep(options, known);
+  run_statistics numbers;
+  if (auto failed = run_each(options, operations, jobs, known, numbers)) {
+    options.failing = operations[failed->seed];
+    return report(options, {options.seed, failed->what}, known);
+  }
+  auto count = [&](disk_operation kind) { return std::ranges::count(operations, kind, &failing_operation::kind); };
+  print_to(stdout, "seed {}: {} reads, {} writes and {} syncs have failed, each in its own run: no invariant is broken\n",
+           options.seed, count(disk_operation::read), count(disk_operation::write), count(disk_operation::sync));
+  return std::fflush(stdout) == 0 ? exit_status::clean : exit_status::failed;
+}
+
+int sweep_all(const program_options& given, const registry& known) {
+  auto options = given.first_run;
+  for (uint64_t i = 0; i < given.runs; ++i, ++options.seed)
+    if (auto status = sweep(options, given.jobs, known); status != exit_status::clean)
+      return status;
+  return exit_status::clean;
+}
+
 } // namespace
 
 int simulate(const registry& known, program_options given, int argc, char** argv) {
@@ -175,6 +200,8 @@ int simulate(const registry& known, program_options given, int argc, char** argv
     return export_one(given.first_run, known, given.export_file);
   if (!given.stories.empty())
     return run_scenarios(given, known);
+  if (given.first_run.is_swept && !given.first_run.failing)
+    return sweep_all(given, known);
   run_statistics numbers;
   if (auto failed = run_all(given.first_run, given.runs, given.jobs, known, numbers))
     return report(given.first_run, *failed, known);

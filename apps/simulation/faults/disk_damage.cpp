@@ -105,6 +105,17 @@ bool damage_any_file(run_context& context, simulated_host& host, random_stream& 
   return is_covered;
 }
 
+void remap_end_of_log(run_context& context, simulated_host& host) {
+  if (!host.disk().was_damaged() || host.is_idle())
+    return;
+  const simulated_disk::inspection by_check;
+  if (unreadable_log_end(*host.disk().plug(), {.directory = std::filesystem::path{simulated_host::directory} / "acceptor",
+                                               .cluster = host.file()->name,
+                                               .node = host.node_name(),
+                                               .cluster_id = context.cluster_id}))
+    host.disk().remap_bad_blocks();
+}
+
 bool harm_database(run_context& context, simulated_host& host, const simulated_disk::image& earlier, random_stream& random) {
   auto path = fmt::format("{}/replica/{}/{}", simulated_host::directory, state_directory::name, simulated_database::file_name);
   auto files = host.disk().copy();

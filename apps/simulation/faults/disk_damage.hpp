@@ -16,6 +16,10 @@ void damage_file(run_context& context, simulated_host& host, const std::string& 
 /// - a snapshot that may be the last copy of truncated slots.
 bool damage_any_file(run_context& context, simulated_host& host, random_stream& random);
 
+/// Turns bad blocks into zeroed ones if one of them hides the end of the stopped host's log. The node would otherwise be replaced
+/// like one with a lost disk, which a random run allows only while all other nodes are healthy.
+void remap_end_of_log(run_context& context, simulated_host& host);
+
 /// Kills the node, and then deletes its database, damages it, or puts the one from an `earlier` copy of its disk back, or
 /// one from within a commit (`note_torn_files`). Returns false and does nothing unless the other replicas certainly have the lost
 /// slots.

@@ -37,6 +37,7 @@ void nemesis::start() {
   start_bandwidth_faults();
   start_process_faults();
   start_disk_faults();
+  start_disk_outages();
   start_host_faults();
   start_membership_changes();
   start_copies();
@@ -63,6 +64,7 @@ void nemesis::stop() {
   for (uint32_t i = 0; i < hosts_.size(); ++i) {
     auto& host = *hosts_[i];
     host.disk().behaviour().error_per_million = 0;
+    host.disk().end_outage();
     host.disk().fill(std::nullopt);
     host.disk_jobs.stall = host.disk_jobs.next_bulk_delay = duration{0};
     host.disk_jobs.log_bytes_per_second = context_.net->uplink_of(i).bytes_per_second = 0;
@@ -375,6 +377,9 @@ void nemesis::start_node(uint32_t node) {
     return;
   if (!stopped_ && has(fault::stall) && !context_.drawn.spares(node) && stream(fault::stall).below(2) == 0)
     hosts_[node]->disk_jobs.next_bulk_delay = stream(fault::stall).around(seconds{2});
+  if (has(fault::eviction) && stream(fault::eviction).below(2) == 0)
+    evict(node, 1'000'000);
+  remap_end_of_log(context_, *hosts_[node]);
   auto& random = stream(fault::power);
   if (!stopped_ && has(fault::power) && random.below(4) == 0)
     hosts_[node]->start(random.below(40));

@@ -78,6 +78,11 @@ private:
   void trickle(random_stream& random);
   void lose_packets(random_stream& random);
 
+  // nemesis_outages.cpp
+  void start_disk_outages();
+  void start_disk_outage(random_stream& random);
+  void evict(uint32_t node, uint32_t per_million);
+
   // nemesis_members.cpp
   void start_membership_changes();
   void change_members(random_stream& random);
@@ -105,6 +110,7 @@ private:
   uint64_t clock_turns_ = 0;
   bool has_narrow_links_ = false;
   bool has_slow_disks_ = false;
+  bool has_disk_outage_ = false;
   std::vector<std::pair<uint32_t, uint32_t>> cuts_;
   std::vector<std::shared_ptr<change_command>> commands_;
   std::optional<upgrades> upgrades_;

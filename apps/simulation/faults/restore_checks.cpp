@@ -1,6 +1,7 @@
 #include "synod/apps/simulation/faults/restore_checks.hpp"
 
 #include "synod/actors/acceptor/log/log_scan.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
 #include "synod/apps/simulation/hosts/simulated_database.hpp"
 #include "synod/messages/reserved_commands.hpp"
@@ -25,7 +26,7 @@ void restore_checks::add_survivor(simulated_disk::image& files, random_stream* d
     if (auto slot = snapshot_slot(std::filesystem::path{path}.filename());
         slot > snapshot_slot_ && check_snapshot(*plugged, path, {}))
       snapshot_slot_ = *slot;
-  if (!has_entry(*plugged, directory / "replica", state_directory::damage_file))
+  if (!*find_entry(*plugged, directory / "replica", state_directory::damage_file))
     snapshot_slot_ = std::max(
       snapshot_slot_, simulated_database::committed_slot(*plugged, directory / "replica" / state_directory::name).value_or(0));
   auto identity = read_message<schema::Identity>(*plugged, directory / data_directory::identity_file);

@@ -118,6 +118,7 @@ void simulated_cluster::connect(const std::vector<participant*>& clients) {
   time.on_step([this, check = user ? user->check_step : step_check{}](strand& on) {
     for (uint32_t i = 0; i < hosts.size(); ++i)
       if (hosts[i]->runs_on(on) && hosts[i]->alive() && !hosts[i]->is_waiting()) {
+        const simulated_disk::inspection by_checks;
         checks->check_roles(i);
         checks->check_snapshot(i, hosts[i]->process_environment().files(),
                                [&] { return simulated_database::opened(hosts[i]->make_machine(0)); });

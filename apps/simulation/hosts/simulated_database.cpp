@@ -3,6 +3,7 @@
 #include "synod/actors/replica/runner/attempts.hpp"
 #include "synod/actors/replica/snapshots/state_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/apps/simulation/checks/interruption_check.hpp"
 #include "synod/apps/simulation/checks/reference.hpp"
 #include "synod/apps/simulation/hosts/runaway_attempt.hpp"
@@ -45,13 +46,20 @@ std::string encode(const image& from) {
   return checksum + bytes;
 }
 
-/// Returns `nullopt` if the file is missing or damaged.
-std::optional<image> read_image(disk& files, const fs::path& directory) {
+caf::expected<std::string> read_database_file(disk& files, const fs::path& directory) {
   auto file = files.open(directory / simulated_database::file_name);
-  std::string content(file ? (*file)->size() : 0, '\0');
-  if (content.size() < sizeof(uint64_t) || (*file)->read(0, std::as_writable_bytes(std::span{content})))
+  if (!file)
+    return file.error();
+  std::string content((*file)->size(), '\0');
+  if (auto failure = (*file)->read(0, std::as_writable_bytes(std::span{content})))
+    return failure;
+  return content;
+}
+
+/// Returns `nullopt` if the content is damaged.
+std::optional<image> decode_image(std::string_view rest) {
+  if (rest.size() < sizeof(uint64_t))
     return std::nullopt;
-  std::string_view rest = content;
   auto take = [&](size_t bytes) { return std::exchange(rest, rest.substr(bytes)).substr(0, bytes); };
   auto take_number = [&] {
     uint64_t number;
@@ -92,7 +100,8 @@ std::unique_ptr<state_machine> simulated_database::opened(std::unique_ptr<state_
 }
 
 std::optional<slot_number> simulated_database::committed_slot(disk& files, const fs::path& directory) {
-  auto found = read_image(files, directory);
+  auto content = read_database_file(files, directory);
+  auto found = content ? decode_image(*content) : std::nullopt;
   return found ? std::optional{slot_of(found->mark)} : std::nullopt;
 }
 
@@ -278,13 +287,16 @@ void simulated_database::restore(const chunk_reader& read, uint16_t version) {
 std::string simulated_database::open(const fs::path& directory) {
   directory_ = directory;
   create_scratch();
-  auto has_file = has_entry(host_->files, directory, file_name);
-  auto found = has_file ? read_image(host_->files, directory) : std::nullopt;
+  auto content = read_database_file(host_->files, directory);
+  auto found = content ? decode_image(*content) : std::nullopt;
   if (found && found->version == torn_version)
     return open_torn_files(found->chunks);
   open_scratch();
-  if (!has_file)
+  if (!content) {
+    if (!is_missing_file(content.error()))
+      failure_ = {text_of(content.error())};
     return {};
+  }
   if (!found) {
     failure_ = {"the checksum is wrong (simulated)", true};
     return {};

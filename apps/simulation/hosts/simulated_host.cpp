@@ -199,6 +199,7 @@ void simulated_host::start(std::optional<uint64_t> operations) {
   main_ = strand{};
   main_.process = ++context_.processes;
   disk_jobs.attach(main_);
+  auto refused_reads = disk_.refused_reads();
   if (!survives(start_roles()))
     return;
   is_id_used_ = true;
@@ -211,6 +212,8 @@ void simulated_host::start(std::optional<uint64_t> operations) {
     ++cuts_;
     check_repaired_log();
   }
+  if (found && !runs_copy)
+    check_doubt(*found, disk_.refused_reads() > refused_reads);
   if (!runs_copy)
     context_.checks->on_start(index_, found, inspect().find<leader>(), inspect().find<replica>(), inspect().find<gateway>());
   if (context_.spawn_client && !runs_copy && inspect().find<replica>())
@@ -225,7 +228,7 @@ void simulated_host::await_state() {
     auto loaded = reply.match_elements<caf::error>() ? reply.get_as<caf::error>(0) : caf::error{};
     context_.time.after(duration{0}, [this, process, loaded] {
       if (auto problem = alive_ && main_.process == process ? start_->finish(environment_->files(), loaded) : caf::error{})
-        die(text_of(problem));
+        fail_to_start(problem);
     });
   };
   auto found = std::ranges::find(roles_, "replica", &role::name);
@@ -253,7 +256,7 @@ void simulated_host::start_from(const image& earlier) {
 /// Stops the process if a step of its start has failed, or the power has failed during the step.
 bool simulated_host::survives(const caf::error& problem) {
   if (problem && disk_.plugged())
-    die(text_of(problem));
+    fail_to_start(problem);
   if (alive_ && !disk_.plugged()) {
     stop(stop_mode::power);
     if (on_end)
@@ -288,7 +291,8 @@ void simulated_host::wait_for_cluster(std::optional<uint64_t> operations) {
         one(found);
     });
   };
-  waiting_options options{start_->rule(), transport_of(context_, *this), environment_, {}, on_found};
+  waiting_options options{start_->rule(), transport_of(context_, *this),        environment_, {},
+                          on_found,       start_->reread(environment_->files())};
   if (auto* tamper = context_.drawn.options.tamper_with_waiting)
     tamper(options);
   context_.time.as(main_, [&] {
@@ -299,6 +303,7 @@ void simulated_host::wait_for_cluster(std::optional<uint64_t> operations) {
 
 /// Remains of a torn write could continue the log after a further crash. That needs records of equal sizes, which few runs have.
 void simulated_host::check_repaired_log() {
+  const simulated_disk::inspection by_check;
   log_segments segments{{std::filesystem::path{directory} / "acceptor", start_->config()->name, start_->self().name,
                          log_segments::smallest_bytes, 0, true, start_->config()->id}};
   auto found = scan_log(environment_->files(), segments, {});
@@ -311,7 +316,18 @@ void simulated_host::check_repaired_log() {
                                                  name(), found->end_offset.value_or(0)));
 }
 
+/// A failed read justifies a doubt only in the process that has seen it.
+void simulated_host::check_doubt(const acceptor& started, bool has_failed_to_read) {
+  if (!started.accepted().lost() || disk_.was_damaged())
+    return;
+  if (has_failed_to_read)
+    context_.checks->damaged_log(index_);
+  else
+    context_.checks->fail("D1", fmt::format("acceptor {} is in doubt, although it has read an intact log", name()));
+}
+
 void simulated_host::check_database() {
+  const simulated_disk::inspection by_check;
   auto committed = context_.checks->committed_slot(index_);
   if (committed <= 1 || disk_.was_damaged())
     return;
@@ -374,7 +390,7 @@ caf::error simulated_host::start_role(const std::string& role_name, const spawn_
       roles_.push_back({role_name, *spawned, &main_});
     } else if (disk_.plugged()) {
       auto is_of_user = std::ranges::contains(users_roles(context_.known), role_name);
-      die((is_of_user ? "role " + role_name + " failed to start: " : "") + text_of(spawned.error()));
+      fail_to_start(spawned.error(), is_of_user ? "role " + role_name + " failed to start: " : "");
     }
   });
   spawning_.clear();
@@ -473,6 +489,14 @@ node_report simulated_host::report() const {
   add(inspect().find<gateway>());
   made.status = node_->status({std::move(replies)});
   return made;
+}
+
+/// A real process exits with status 2 after `invalid_input`, and its supervisor then gives up.
+void simulated_host::fail_to_start(const caf::error& problem, const std::string& prefix) {
+  if (alive_ && problem == caf::sec::invalid_argument && text_of(problem).contains("(simulated)") && !disk_.was_damaged())
+    context_.checks->fail(
+      "storage", fmt::format("node {} exits with status 2 after a disk error that passes: {}", name(), text_of(problem)));
+  die(prefix + text_of(problem));
 }
 
 /// Stops the process after a fatal error. Any cause other than a simulated fault is a violation.

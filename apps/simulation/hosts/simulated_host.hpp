@@ -216,6 +216,8 @@ private:
   void await_state();
   void leave();
   void die(const std::string& why);
+  void fail_to_start(const caf::error& problem, const std::string& prefix = {});
+  void check_doubt(const acceptor& started, bool has_failed_to_read);
   void check_repaired_log();
   void check_database();
 

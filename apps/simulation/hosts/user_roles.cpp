@@ -23,6 +23,7 @@ const basic_role* object_of(const caf::actor& role) {
 }
 
 std::string read_export(environment& host, const std::string& role, const std::string& name) {
+  const simulated_disk::inspection by_check;
   auto file = host.files().open(export_path(host.data_directory(), role, name));
   std::string content(file ? (*file)->size() : 0, '\0');
   return file && !(*file)->read(0, std::as_writable_bytes(std::span{content})) ? content : "";

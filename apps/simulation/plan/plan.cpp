@@ -55,6 +55,8 @@ const std::array<fault_description, fault_count>& fault_descriptions() {
     {"trickle", "the links of one host temporarily have too little bandwidth"},
     {"lossy", "the links of one host stall again and again, as TCP does after lost packets"},
     {"interrupt", "commands crash all replicas, some of them, or all attempts but one"},
+    {"disk-outage", "one disk or all disks refuse reads, writes or syncs for a while, also across five starts"},
+    {"eviction", "the page cache drops the data of failed syncs"},
   }};
   return all;
 }
@@ -317,7 +319,7 @@ std::unique_ptr<state_machine> plan::make_machine(const registry& known, const c
 }
 
 bool plan::is_only_slow() const {
-  return !options.story && (faults & ~harmless_faults()).none();
+  return !options.story && !options.is_swept && (faults & ~harmless_faults()).none();
 }
 
 plan draw(const run_options& options, const registry& known) {
@@ -394,8 +396,8 @@ plan draw(const run_options& options, const registry& known) {
   plan.bulk_job_time = milliseconds{random_stream{options.seed, "bulk jobs"}.of<int>({2, 2, 10, 20})};
   if (random_stream spare{options.seed, "spared"}; spare.below(3) == 0)
     plan.spared = draw_spared(spare, *config);
-  if (plan.has(fault::members))
-    plan.spared.clear(); // Any node may be removed.
+  if (plan.has(fault::members) || options.is_swept)
+    plan.spared.clear(); // Any node may be removed, or fail.
   auto has_risky_command = !options.user_workload || !options.user_workload->runaway_command.empty();
   if (!options.draws_faults && plan.has(fault::interrupt) && has_risky_command)
     plan.spared.clear();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
+#include "synod/apps/simulation/plan/failing_operation.hpp"
 #include "synod/apps/simulation/plan/intervention.hpp"
 #include "synod/apps/simulation/plan/orders.hpp"
 #include "synod/apps/simulation/plan/random_stream.hpp"
@@ -61,9 +62,11 @@ enum class fault : uint8_t {
   trickle,          ///< the links of one host temporarily have too little bandwidth
   lossy,            ///< the links of one host stall again and again, as TCP does after lost packets
   interrupt,        ///< commands crash all replicas, some of them, or all attempts but one
+  disk_outage,      ///< one disk or all disks refuse reads, writes or syncs for a while, also across five starts
+  eviction,         ///< the page cache drops the data of failed syncs
 };
 
-constexpr size_t fault_count = 33;
+constexpr size_t fault_count = 35;
 using fault_set = std::bitset<fault_count>;
 
 struct fault_description {
@@ -98,6 +101,11 @@ struct run_options {
   void (*tamper_with_waiting)(waiting_options&) = nullptr; ///< for tests only
   std::vector<intervention> interventions{};               ///< for a recorded scenario, in order; the first one ends its script
   std::chrono::seconds virtual_time{60};                   ///< length of the phase with faults and load
+  /// Whether the run belongs to a sweep. No node is spared, and each must serve in the end.
+  bool is_swept = false;
+  std::optional<failing_operation> failing{};
+  /// If set, gets the number of operations that could have failed, for each host and kind.
+  std::function<void(uint32_t host, disk_operation kind, uint64_t count)> on_counted{};
 };
 
 /// All parameters of one run. Nodes are identified by their index in `config`.

@@ -139,22 +139,22 @@ namespace {
 /// Distributes seeds over several child processes.
 class pool {
 public:
-  pool(const run_options& options, uint64_t runs, unsigned jobs, const registry& known)
-    : first_seed_{options.seed}, runs_{runs}, started_at_{clock::now()} {
+  /// `options_of` gets the numbers from `first` on.
+  pool(const std::function<run_options(uint64_t)>& options_of, uint64_t first, uint64_t runs, unsigned jobs,
+       const registry& known)
+    : first_seed_{options_of(first).seed}, runs_{runs}, started_at_{clock::now()} {
     jobs = static_cast<unsigned>(std::min<uint64_t>(jobs, runs));
     for (unsigned job = 0; job < jobs; ++job)
       workers_.push_back({std::make_unique<child>([=, &known](int pipe) {
-                            auto mine = options;
                             for (auto i = uint64_t{job}; i < runs; i += jobs) {
-                              mine.seed = options.seed + i;
                               report_line starting;
-                              starting.seed = mine.seed;
+                              starting.seed = first + i;
                               starting.starting = true;
                               send_report(pipe, starting);
-                              send_report(pipe, line_of(mine.seed, run(mine, known)));
+                              send_report(pipe, line_of(first + i, run(options_of(first + i), known)));
                             }
                           }),
-                          options.seed + job, (runs - job + jobs - 1) / jobs, clock::now()});
+                          first + job, (runs - job + jobs - 1) / jobs, clock::now()});
   }
 
   /// Returns the first failure, or `nullopt` when all runs have passed.
@@ -243,7 +243,25 @@ private:
 
 std::optional<failure> run_all(const run_options& options, uint64_t runs, unsigned jobs, const registry& known,
                                run_statistics& numbers) {
-  pool all{options, runs, jobs, known};
+  auto with_seed = [&](uint64_t seed) {
+    auto one = options;
+    one.seed = seed;
+    return one;
+  };
+  pool all{with_seed, options.seed, runs, jobs, known};
+  auto failed = all.wait();
+  numbers = all.numbers();
+  return failed;
+}
+
+std::optional<failure> run_each(const run_options& options, std::span<const failing_operation> operations, unsigned jobs,
+                                const registry& known, run_statistics& numbers) {
+  auto with_failure = [&](uint64_t index) {
+    auto one = options;
+    one.failing = operations[index];
+    return one;
+  };
+  pool all{with_failure, 0, operations.size(), jobs, known};
   auto failed = all.wait();
   numbers = all.numbers();
   return failed;

@@ -37,6 +37,11 @@ struct failure {
 std::optional<failure> run_all(const run_options& options, uint64_t runs, unsigned jobs, const registry& known,
                                run_statistics& numbers);
 
+/// Like `run_all`, but runs the one seed of `options` with each of the operations failing. The failure's `seed` is the index of
+/// its operation.
+std::optional<failure> run_each(const run_options& options, std::span<const failing_operation> operations, unsigned jobs,
+                                const registry& known, run_statistics& numbers);
+
 /// Like `fmt::print`, but leaves write errors in the stream instead of throwing.
 template <class... Ts>
 void print_to(std::FILE* to, fmt::format_string<Ts...> text, Ts&&... values) {

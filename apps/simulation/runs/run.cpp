@@ -119,6 +119,7 @@ public:
       client->send_final_operations();
     wait_until_idle("the last operations are still pending");
     wait_for_user_roles();
+    end_sweep();
     wait_for_repairs();
     check_convergence();
     if (!checks->broken())
@@ -317,6 +318,28 @@ private:
           && !(has_export() && run_until(time.now() + snapshot_store::export_lifetime, is_done))
           && host->inspect().find<acceptor>()->status()->getAcceptor().getAwaitedReplicas().size() == 0)
         checks->fail("liveness", fmt::format("the damaged log of node {} is not repaired", host->name()));
+    }
+  }
+
+  /// The other nodes could hide that one node needs an operator.
+  void end_sweep() {
+    if (!drawn.options.is_swept)
+      return;
+    for (auto& host : hosts) {
+      host->disk().cancel_failures();
+      for (auto kind : {disk_operation::read, disk_operation::write, disk_operation::sync})
+        if (drawn.options.on_counted)
+          drawn.options.on_counted(host->index(), kind, host->disk().count(kind));
+    }
+    for (auto& host : hosts) {
+      auto serves = [&] {
+        return host->has_left() || host->is_idle()
+               || (host->has_roles() && host->report().status->getHealth().getNoReads().size() == 0);
+      };
+      if (!run_until(time.now() + liveness_limit, serves))
+        checks->fail("liveness", fmt::format("node {} does not recover from a single disk error", host->name()));
+      if (!drawn.has(fault::lost_disk) && !drawn.has(fault::members) && host->id() != drawn.config->nodes[host->index()].id)
+        checks->fail("storage", fmt::format("node {} has given up its directory after a single disk error", host->name()));
     }
   }
 

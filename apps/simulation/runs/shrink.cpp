@@ -53,6 +53,8 @@ std::string command_line(const run_options& options) {
     text += " --data-types";
   if (options.nodes)
     text += fmt::format(" --nodes={}", *options.nodes);
+  if (options.is_swept)
+    text += options.failing ? " --fail=" + options.failing->text() : " --sweep";
   return text;
 }
 

@@ -11,6 +11,7 @@ std::span<const scenario> all_scenarios();
 
 std::span<const scenario> cut_scenarios();
 std::span<const scenario> damage_scenarios();
+std::span<const scenario> disk_outage_scenarios();
 std::span<const scenario> expiry_scenarios();
 std::span<const scenario> failover_scenarios();
 std::span<const scenario> bootstrap_scenarios();
