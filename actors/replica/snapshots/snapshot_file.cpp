@@ -4,9 +4,9 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/disk_errors.hpp"
-#include "synod/actors/role/machine/storage_format.hpp"
 #include "synod/actors/role/records/record_window.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
+#include "synod/actors/role/storage_format.hpp"
 
 #include <array>
 #include <utility>

@@ -40,8 +40,8 @@ struct storage_engine {
 /// - The constructor opens nothing, because nodes also create spare objects.
 /// - `restore` fills a directory that was opened empty. It may store parts of the data before the next `commit`.
 /// - `begin_snapshot` follows a `commit`. Its source must read that commit, while later commands and commits run.
-/// - Each failed write or sync is a `failure`, also in the background. Linux then marks the pages clean, so a later sync succeeds,
-///   and reads return what the disk lacks. `open` must therefore write each unsynced file again before it trusts that file.
+/// - Each failed write or sync is a `failure`, also in the background. Linux then marks the pages clean, so a later sync
+///   succeeds, and reads return what the disk lacks. `open` must drop such files from the page cache before it trusts them.
 /// - If the state machine stops writes (`machine_attempt`), further commands may have run between these two calls.
 class machine_storage {
 public:

@@ -17,8 +17,8 @@ public:
   virtual void use_rules(uint16_t version) = 0;
   /// Returns whether these rules allow a better format than that of the open files.
   virtual bool is_outdated() const = 0;
-  /// Rewrites the last commit in the new format, while no reader exists. A crash leaves the old or the new files. If the disk
-  /// fills up, or another program reads the files, they stay outdated without a failure. `on_progress` may throw to stop it.
+  /// Rewrites the last commit in the new format, while no reader exists. A crash leaves the old or the new files. After an
+  /// exception without a `failure`, as for a full disk, the old files are still in use. `on_progress` may throw to stop it.
   virtual void convert(const progress& on_progress) = 0;
   /// Reads the files of a closed database, and changes none. Returns false if they have no checksums. Throws if they are damaged.
   virtual bool verify(const std::filesystem::path& directory, const progress& on_progress) const = 0;
