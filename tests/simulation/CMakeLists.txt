@@ -25,9 +25,10 @@ synod_link_first(find-mutants synod_store ${simulator_libraries})
 add_test(NAME transcripts COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-transcripts $<TARGET_FILE:synod-sim>)
 add_test(NAME coverage-marks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-coverage-marks $<TARGET_FILE:regression-sim>)
 add_test(NAME further-scenarios COMMAND regression-sim --scenario=all --seed=9 --runs=22)
+add_test(NAME disk-sweep COMMAND synod-sim --sweep --seed=13) # Three nodes with all roles, which take snapshots and truncate their logs.
 add_test(NAME mutants COMMAND find-mutants --seeds ${CMAKE_CURRENT_SOURCE_DIR}/mutants.md)
 set_tests_properties(coverage-marks PROPERTIES LABELS coverage-marks TIMEOUT 3000)
-set_tests_properties(further-scenarios mutants PROPERTIES LABELS extended TIMEOUT 3000)
+set_tests_properties(further-scenarios disk-sweep mutants PROPERTIES LABELS extended TIMEOUT 3000)
 if(SYNOD_FUZZERS) # That build has the sanitizers, and runs ten times slower.
   add_test(NAME sanitized-series COMMAND synod-sim --seed=1 --runs=30 --virtual-seconds=20)
 endif()

@@ -108,11 +108,13 @@ void nemesis::lose(uint32_t node) {
 void nemesis::restart(const std::vector<uint32_t>& nodes) {
   auto& random = stream(fault::kill);
   context_.tracer.record(context_.time.now(), "ALL NODES STOP; {} will restart", nodes.size());
+  // A sweep must lose whatever its error has left in the cache. It has thousands of runs, so each must be short.
+  auto is_swept = context_.drawn.options.is_swept;
   for (auto* host : hosts_)
     if (host->runs())
-      host->stop(simulated_host::stop_mode::kill);
+      host->stop(is_swept ? simulated_host::stop_mode::power : simulated_host::stop_mode::kill);
   for (auto node : nodes)
-    context_.time.after(random.around(random.of<milliseconds>({milliseconds{50}, milliseconds{4000}})),
+    context_.time.after(random.around(random.of<milliseconds>({milliseconds{50}, milliseconds{is_swept ? 50 : 4000}})),
                         [this, node] { start_node(node); });
 }
 

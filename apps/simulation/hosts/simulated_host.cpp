@@ -318,11 +318,11 @@ void simulated_host::check_repaired_log() {
 
 /// A failed read justifies a doubt only in the process that has seen it.
 void simulated_host::check_doubt(const acceptor& started, bool has_failed_to_read) {
-  if (!started.accepted().lost() || disk_.was_damaged())
+  if (!started.accepted().lost())
     return;
   if (has_failed_to_read)
     context_.checks->damaged_log(index_);
-  else
+  else if (!disk_.was_damaged())
     context_.checks->fail("D1", fmt::format("acceptor {} is in doubt, although it has read an intact log", name()));
 }
 

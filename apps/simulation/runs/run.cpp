@@ -78,7 +78,8 @@ public:
                   drawn.cluster_file);
     nemesis_->start();
     disasters_.start();
-    stop_trials_.start();
+    if (!drawn.options.is_swept)
+      stop_trials_.start();
     random_stream random{drawn.options.seed, "begin"};
     for (auto& host : hosts)
       time.after(random.between(milliseconds{0}, milliseconds{300}), [this, &host] { nemesis_->start_node(host->index()); });
@@ -202,7 +203,7 @@ private:
 
   /// Loses the leader of the healthy cluster. Leaders that time out together may each start an election, but none needs two.
   void check_replacement() {
-    if (drawn.has(fault::duel) || context.is_disturbed || drawn.options.faults.none())
+    if (drawn.has(fault::duel) || context.is_disturbed || drawn.options.faults.none() || drawn.options.is_swept)
       return;
     run_for(replacement_limit);
     auto leading = std::ranges::find_if(hosts, [](auto& host) { return host->inspect().leads(); });
