@@ -10,20 +10,24 @@ from isolation import run
 class Disk:
     """Mounts a file system of `size` bytes at `path`, or raises OSError.
 
-    The default is tmpfs, where syncs take no time. With `synced`, uses ext4 on a loop device if possible."""
+    The default is tmpfs, where syncs take no time. With `synced`, uses ext4 on a loop device if possible. `kind` requires
+    that file system instead."""
 
-    def __init__(self, path, size, synced=False):
+    def __init__(self, path, size, synced=False, kind=None):
         self.path, self.ballast = path, os.path.join(path, "ballast")
         os.mkdir(path)
-        if not (synced and self.mount_file(size)):
+        if kind:
+            if not self.mount_file(size, ["mkfs." + kind, "-q"]):
+                raise OSError("cannot create or mount " + kind)
+        elif not (synced and self.mount_file(size, ["mkfs.ext4", "-q", "-m", "0"])):
             run("mount", "-t", "tmpfs", "-o", "size=%d" % size, "synod-test", path)
 
-    def mount_file(self, size):
+    def mount_file(self, size, mkfs):
         image = self.path + ".image"
         with open(image, "wb") as f:
             f.truncate(size)
         try:
-            run("mkfs.ext4", "-q", "-m", "0", image)
+            run(*mkfs, image)
             run("mount", "-o", "loop", image, self.path)
         except OSError:
             return False

@@ -14,6 +14,8 @@ namespace synod {
 ///
 /// The file also has the `layout` of each version that has started here. A conflict with one is `invalid_input` too. Blocks.
 ///
+/// An unreadable file is neither checked nor replaced, so that a bad block does not prevent the start.
+///
 /// Without `may_have_log`, no data depends on the file, so the result replaces its text.
 caf::expected<std::string> check_stored_commands(disk& files, const std::filesystem::path& data_directory,
                                                  const machine_traits& machine, bool may_have_log);

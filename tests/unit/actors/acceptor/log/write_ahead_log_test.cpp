@@ -399,7 +399,7 @@ TEST_CASE_FIXTURE(fixture, "if a full disk refuses overwrites, the write and the
   log.written();
   log.try_release_again();
   REQUIRE(!log.next_release()->run());
-  CHECK_FALSE(on.copy().contains(log_segments{options}.path_of(1)));
+  CHECK_FALSE(on.copy().contains("/log/000000000001.log"));
   CHECK(open().found.back() == last);
 }
 

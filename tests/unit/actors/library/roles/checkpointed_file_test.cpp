@@ -54,6 +54,20 @@ TEST_CASE("after a power cut at any operation, an export matches its position, a
     }
 }
 
+TEST_CASE_FIXTURE(fixture, "the position that an export finds after a failed sync survives an eviction and a power cut") {
+  device.on_sync = [this, syncs = 0]() mutable { device.behaviour().refuses_syncs = ++syncs > 1; }; // The first is of the export.
+  REQUIRE(subject->append("second\n", {2}));
+  device.on_sync = nullptr;
+  device.end_outage();
+  REQUIRE(!restart());
+  REQUIRE(subject->last_position().slot == 2);
+  device.evict();
+  device.cut_power();
+  REQUIRE(!restart());
+  CHECK(subject->last_position().slot == 2);
+  CHECK(content() == "first\nsecond\n");
+}
+
 TEST_CASE_FIXTURE(fixture, "an export is unchanged after a full disk, and continues later") {
   device.fill(3);
   CHECK(is_disk_full(subject->append("second\n", {2})));

@@ -330,4 +330,36 @@ TEST_CASE_FIXTURE(fixture, "the memory that is retained for a snapshot has a lim
   CHECK(subject->aborted_for_memory() == 1);
 }
 
+TEST_CASE_FIXTURE(fixture, "an unreadable snapshot stays until one of the same or a later slot exists") {
+  take(10);
+  take(30);
+  on.refuse_reads("30.snapshot");
+  begin();
+  REQUIRE(state->slot_out == 10);
+  take(20);
+  CHECK(std::ranges::contains(names(), snapshot_path("/s", 30).filename().string()));
+  take(40);
+  CHECK(!std::ranges::contains(names(), snapshot_path("/s", 30).filename().string()));
+}
+
+TEST_CASE_FIXTURE(fixture, "an unreadable snapshot is read again only while the replica needs it") {
+  take(30);
+  on.refuse_reads();
+  begin();
+  auto reread = [this](slot_number slot_out) {
+    now += std::chrono::seconds{2};
+    auto job = subject->next_reread(slot_out, now);
+    REQUIRE(!(job ? subject->done(job->run(), now) : caf::error{}));
+    return job.has_value();
+  };
+  CHECK(!reread(1)); // Other replicas get time to help.
+  CHECK(reread(1));
+  CHECK(!subject->returned_snapshot(1));
+  on.end_outage();
+  CHECK(!reread(30));
+  CHECK(reread(29));
+  CHECK(subject->returned_snapshot(29));
+  CHECK(!subject->returned_snapshot(30));
+}
+
 } // namespace synod::snapshot_store_test
