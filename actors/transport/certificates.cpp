@@ -1,15 +1,19 @@
 #include "synod/actors/transport/certificates.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/diagnostics/system_errors.hpp"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <ctime>
+#include <functional>
 #include <memory>
 #include <new>
+#include <system_error>
 
 namespace synod {
 
@@ -17,7 +21,17 @@ namespace {
 
 constexpr long max_presented_chain_bytes = 32 << 10;
 
-caf::error not_loaded(const std::filesystem::path& file, const std::string& expected) {
+/// `load` lets OpenSSL read the file, and returns whether that has succeeded. OpenSSL takes a failed read for the end of the
+/// file, so only errno shows why a certificate or a revocation list is missing.
+caf::error load_pem_file(const std::filesystem::path& file, const std::string& expected, const std::function<bool()>& load) {
+  errno = 0;
+  auto is_loaded = load();
+  auto number = errno;
+  if (is_loaded && number != EIO && number != ESTALE)
+    return caf::none;
+  auto problem = system_failure(number, file.string() + ": cannot be read: " + std::generic_category().message(number));
+  if (number != 0 && problem != caf::sec::invalid_argument)
+    return problem;
   return invalid_input(file.string() + ": expected " + expected + " (" + openssl_reason() + ")");
 }
 
@@ -65,15 +79,21 @@ caf::expected<tls_context> load_certificates(tls_side side, const tls_files& fil
   SSL_CTX_set_max_cert_list(settings, max_presented_chain_bytes);
   ::SSL_CTX_set_default_passwd_cb(settings, [](char*, int, int, void*) { return -1; }); // OpenSSL would ask at the terminal.
   if (side == tls_side::accepts || !files.certificate.empty()) {
-    if (::SSL_CTX_use_certificate_chain_file(settings, files.certificate.c_str()) != 1)
-      return not_loaded(files.certificate, "a certificate in PEM format");
-    if (::SSL_CTX_use_PrivateKey_file(settings, files.key.c_str(), SSL_FILETYPE_PEM) != 1
-        || ::SSL_CTX_check_private_key(settings) != 1)
-      return not_loaded(files.key, "the key of " + files.certificate.string() + " in PEM format, without a passphrase");
+    auto load_chain = [&] { return ::SSL_CTX_use_certificate_chain_file(settings, files.certificate.c_str()) == 1; };
+    if (auto problem = load_pem_file(files.certificate, "a certificate in PEM format", load_chain))
+      return problem;
+    auto load_key = [&] {
+      return ::SSL_CTX_use_PrivateKey_file(settings, files.key.c_str(), SSL_FILETYPE_PEM) == 1
+             && ::SSL_CTX_check_private_key(settings) == 1;
+    };
+    auto expected_key = "the key of " + files.certificate.string() + " in PEM format, without a passphrase";
+    if (auto problem = load_pem_file(files.key, expected_key, load_key))
+      return problem;
   }
   if (!files.authorities.empty()) {
-    if (::SSL_CTX_load_verify_file(settings, files.authorities.c_str()) != 1)
-      return not_loaded(files.authorities, "certificates in PEM format");
+    auto load_authorities = [&] { return ::SSL_CTX_load_verify_file(settings, files.authorities.c_str()) == 1; };
+    if (auto problem = load_pem_file(files.authorities, "certificates in PEM format", load_authorities))
+      return problem;
     ::X509_STORE_set_flags(::SSL_CTX_get_cert_store(settings), X509_V_FLAG_PARTIAL_CHAIN); // An intermediate authority suffices.
     if (!validity_of_authorities(context))
       return invalid_input(files.authorities.string() + ": expected certificates, found only revocation lists");

@@ -1,6 +1,7 @@
 #include "synod/actors/transport/tcp.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/diagnostics/system_errors.hpp"
 
 #include <arpa/inet.h>
 #include <linux/tcp.h>
@@ -77,7 +78,7 @@ caf::expected<listening_socket> bind_to(const endpoint& where, local_address rul
     if (socket >= 0)
       ::close(socket);
   }
-  return runtime_failure(std::strerror(failure));
+  return system_failure(failure, std::strerror(failure));
 }
 
 } // namespace

@@ -1,6 +1,7 @@
 #include "synod/apps/control/backup.hpp"
 
 #include "synod/actors/node/admin/status_request.hpp"
+#include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/apps/control/each_group.hpp"
 #include "synod/apps/control/group_paths.hpp"
 #include "synod/apps/control/table.hpp"
@@ -137,6 +138,14 @@ void remove_at_signal(std::vector<std::string> paths) {
       std::signal(number, SIG_IGN);
 }
 
+/// Returns an error unless it is certain that the backup would replace nothing.
+caf::error check_new_name(const std::filesystem::path& to, const char* if_existing) {
+  auto exists = path_exists(to);
+  if (!exists)
+    return exists.error();
+  return *exists ? runtime_failure(to.string() + ": " + if_existing) : caf::error{};
+}
+
 /// Verifies the downloaded temporary file, and renames or prints it. Sets `description`.
 fetch_result finish(disk& files, unfinished_file& temporary, const std::filesystem::path& to, terminal_progress& shown,
                     snapshot_description& description) {
@@ -149,9 +158,8 @@ fetch_result finish(disk& files, unfinished_file& temporary, const std::filesyst
   description = *checked;
   if (to == standard_output)
     return print_and_discard(temporary, *path, checked->info.bytes);
-  std::error_code none;
-  if (std::filesystem::exists(to, none))
-    return {to.string() + ": was created by another process during the backup", true};
+  if (auto problem = check_new_name(to, "was created by another process during the backup"))
+    return {synod::text_of(problem), true};
   if (auto failure = temporary.finish())
     return {synod::text_of(failure), true};
   return {};
@@ -226,11 +234,10 @@ caf::expected<std::vector<written_backup>> write_backups(disk& files, const std:
 } // namespace
 
 int backup(const cluster& file, const std::string& only, const std::filesystem::path& to, bool json) {
-  std::error_code none;
   if (to == standard_output && ::isatty(STDOUT_FILENO) == 1)
     return bad_arguments("standard output is a terminal: expected a pipe or a file for the backup");
-  if (to != standard_output && std::filesystem::exists(to, none))
-    return failure(to.string() + ": already exists; choose a new file name");
+  if (auto problem = to != standard_output ? check_new_name(to, "already exists; choose a new file name") : caf::error{})
+    return report_error(problem);
   auto suffix = random_suffix();
   remove_at_signal({download_path(to).string() + suffix + unfinished_suffix});
   auto written = write_backup(file, only, to, suffix);
@@ -244,8 +251,8 @@ int backup(const cluster& file, const std::string& only, const std::filesystem::
 int backup_groups(const cluster& file, const std::string& only, const std::filesystem::path& to, bool json) {
   if (to == standard_output)
     return bad_arguments("standard output can carry the backup of only one group: select it with --group, or name a directory");
-  if (std::error_code none; std::filesystem::exists(to, none))
-    return failure(to.string() + ": already exists; choose a new name for the directory");
+  if (auto problem = check_new_name(to, "already exists; choose a new name for the directory"))
+    return report_error(problem);
   if (!only.empty() && !file.find(only))
     return bad_arguments("unknown node '" + only + "'");
   auto target = std::filesystem::absolute(to.has_filename() ? to : to.parent_path());

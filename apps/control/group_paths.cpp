@@ -8,6 +8,7 @@
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -65,10 +66,17 @@ caf::expected<std::filesystem::path> restore_target(const cluster& config, const
   if (!config.group)
     return given;
   auto of_node = (given / "").parent_path();
-  local_disk files;
-  if (of_node.filename() == std::to_string(*config.group) && !find_group_directories(files, of_node.parent_path()).empty())
-    of_node = of_node.parent_path();
-  if (has_entry(files, of_node, data_directory::identity_file))
+  if (of_node.filename() == std::to_string(*config.group)) {
+    auto siblings = find_group_directories(of_node.parent_path());
+    if (!siblings)
+      return siblings.error();
+    if (!siblings->empty())
+      of_node = of_node.parent_path();
+  }
+  auto has_identity = path_exists(of_node / data_directory::identity_file);
+  if (!has_identity)
+    return has_identity.error();
+  if (*has_identity)
     return invalid_input(of_node.string() + ": is the data directory of a single cluster; choose a new directory");
   return directory_of(config, of_node);
 }

@@ -1,6 +1,7 @@
 #include "synod/apps/control/run_control.hpp"
 
 #include "synod/actors/node/admin/status_request.hpp"
+#include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/apps/control/backup.hpp"
 #include "synod/apps/control/changes.hpp"
 #include "synod/apps/control/compare.hpp"
@@ -153,8 +154,10 @@ int restore_from(const synod::registry& known, const synod::cluster& config, con
       return synod::bad_arguments("node '" + first.name + "' has no role " + role
                                   + ": for a restore, the first node of the cluster file needs it");
   options.directories.assign(paths.begin(), paths.end() - 1);
-  std::error_code none;
-  if (!std::filesystem::is_directory(options.directories.front(), none)) {
+  auto source_type = synod::type_of_path(options.directories.front());
+  if (!source_type)
+    return synod::report_error(source_type.error());
+  if (*source_type != std::filesystem::file_type::directory) {
     if (options.past_gaps || !options.failed_slots.empty())
       return synod::bad_arguments(options.directories.front().string()
                                   + ": is not a data directory; --fail-slot and --past-gaps need logs, which a backup lacks");
@@ -377,7 +380,7 @@ int run(const synod::registry& known, int argc, char** argv) {
     return synod::bad_arguments("--config-file is required, because " + config_file + " does not exist");
   auto config = synod::read_cluster(config_file, synod::registry{known}.accept_unknown());
   if (!config)
-    return synod::bad_arguments(synod::text_of(config.error()));
+    return synod::report_error(config.error());
   if (init->parsed() && !node.empty())
     return synod::bad_arguments("init always needs all nodes: omit --node");
   if (may_be_lost && !group)

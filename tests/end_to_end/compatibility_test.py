@@ -74,8 +74,8 @@ def test_the_backup_of_a_database_is_restored(serving, release):
 def cluster_for(fixture, nodes):
     """Returns a cluster that is not started, and the command line of its synod-ctl."""
     layout = dict.fromkeys(nodes, EVERY_ROLE)
-    cluster = Ledger(EXTRA, layout=layout) if fixture == "sqlite" else Cluster(layout, extra=EXTRA)
-    program = [cluster.program, "ctl"] if fixture == "sqlite" else [BIN + "/synod-ctl"]
+    cluster = Ledger(EXTRA, layout=layout) if fixture.startswith("sqlite") else Cluster(layout, extra=EXTRA)
+    program = [cluster.program, "ctl"] if fixture.startswith("sqlite") else [BIN + "/synod-ctl"]
     return cluster, [*program, "--config-file=" + cluster.config]
 
 
@@ -89,17 +89,69 @@ def test_a_backup_of_0_10_0_is_restored_with_all_its_data(serving, fixture):
         assert repr(client(*shlex.split(command))) == reply, command
 
 
-@pytest.mark.parametrize("fixture", ["store", "sqlite"])
-def test_a_data_directory_of_0_10_0_is_refused_untouched_with_advice(fixture):
+def content_of(directory):
+    return {path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes()) for path in [directory, *directory.rglob("*")]}
+
+
+def copy_of(fixture, cluster):
+    return pathlib.Path(shutil.copytree(FROM_0_10 / fixture, cluster.data("old-" + fixture)))
+
+
+def assert_refused(command, status, text):
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
+    assert done.returncode == status and text in done.stdout, done.stdout
+
+
+@pytest.mark.parametrize("fixture", ["store", "store-version-1", "sqlite"])
+def test_a_node_refuses_a_data_directory_of_0_10_0_untouched_and_advises_a_restore(fixture):
     cluster, ctl = cluster_for(fixture, "ab")
-    data = pathlib.Path(shutil.copytree(FROM_0_10 / fixture, cluster.data("a")))
-
-    def content():
-        return {path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes()) for path in [data, *data.rglob("*")]}
-
-    before = content()
+    data = copy_of(fixture, cluster)
+    before = content_of(data)
     node = [cluster.program, "--config-file=" + cluster.config, "--node=a", "--data-dir", data]
-    for command, status in (node, 2), ([*ctl, "verify", data], 1), ([*ctl, "restore", data, cluster.data("new")], 1):
-        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60)
-        assert done.returncode == status and "with release 0.10.0, take a backup" in done.stdout, done.stdout
-        assert content() == before, command
+    for command, status in (node, 2), ([*ctl, "verify", data], 1):
+        assert_refused(command, status, "run synod-ctl restore")
+        assert content_of(data) == before, command
+
+
+@pytest.mark.parametrize("has_snapshot", [True, False], ids=["snapshot", "only-log"])
+@pytest.mark.parametrize("fixture", ["store", "store-version-1"])
+def test_a_data_directory_of_format_7_is_restored_with_its_log(serving, fixture, has_snapshot):
+    cluster, ctl = cluster_for(fixture, "a")
+    data = copy_of(fixture, cluster)
+    if not has_snapshot:
+        next(data.glob("replica/*.snapshot")).unlink()
+    before = content_of(data)
+    done = subprocess.run([*ctl, "restore", data, cluster.data("a")], capture_output=True, text=True, check=True)
+    assert done.stderr == "" and ("no snapshot" not in done.stdout) == has_snapshot, done
+    assert content_of(data) == before
+    assert writes(serving(cluster), "a") == [b"in the snapshot", b"in the log"]
+    assert cluster.client("a")("PFCOUNT", "visitors") == (2 if fixture == "store" else 0)
+
+
+def test_a_restore_of_format_7_takes_no_log_of_another_cluster():
+    cluster, ctl = cluster_for("store", "a")
+    data = copy_of("store", cluster)
+    shutil.copytree(RELEASES[0] / "data/a/acceptor", data / "acceptor", dirs_exist_ok=True)
+    assert_refused([*ctl, "restore", data, cluster.data("a")], 1, "bootstrapped or restored separately")
+
+
+@pytest.mark.parametrize("fixtures", [["sqlite-committed"], ["sqlite", "sqlite-committed"]], ids=["one", "both"])
+@pytest.mark.parametrize("has_machine", [True, False], ids=["own-ctl", "synod-ctl"])
+def test_data_directories_of_format_8_are_restored(serving, fixtures, has_machine):
+    cluster, ctl = cluster_for("sqlite", "a")
+    ctl = ctl if has_machine else [BIN + "/synod-ctl", ctl[-1]]
+    copies = [copy_of(fixture, cluster) for fixture in fixtures]
+    before = list(map(content_of, copies))
+    subprocess.run([*ctl, "restore", *copies, cluster.data("a")], check=True)
+    assert list(map(content_of, copies)) == before
+    assert rows(serving(cluster), "a") == (FROM_0_10 / "rows.txt").read_bytes().splitlines()
+
+
+def test_sql_that_is_only_in_a_log_of_0_10_0_is_never_performed_with_other_rules():
+    cluster, ctl = cluster_for("sqlite", "a")
+    data = copy_of("sqlite", cluster)
+    before = content_of(data)
+    for text in "VALUES('in the log'", "may perform it with another result", "with release 0.10.0, take a backup":
+        assert_refused([*ctl, "restore", "--past-gaps", data, cluster.data("a")], 1, text)
+    assert content_of(data) == before
+    assert list(pathlib.Path(cluster.data("a")).glob("*")) == []

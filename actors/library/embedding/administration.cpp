@@ -8,6 +8,7 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/actors/role/replica_lag.hpp"
 #include "synod/messages/facts.hpp"
@@ -281,7 +282,10 @@ std::string add_node(embedding& host, const std::string& node, const cluster& co
 
 void backup(embedding& host, const std::string& node, const std::filesystem::path& file) {
   auto check_name = [&]() -> std::optional<std::string> {
-    if (std::error_code ignored; !file.has_filename() || std::filesystem::exists(file, ignored))
+    auto exists = path_exists(file);
+    if (!exists)
+      return text_of(exists.error());
+    if (*exists || !file.has_filename())
       return "expected the name of a new file, found '" + file.string() + "'";
     return std::nullopt;
   };

@@ -5,7 +5,6 @@
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/process/built_in.hpp"
-#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <condition_variable>
 
@@ -46,7 +45,7 @@ cluster read_for_client(const std::filesystem::path& config_file, const connect_
   check_may_wait("connect");
   auto file = read_cluster(absolute_or_empty(config_file), built_in().accept_unknown(), absolute_or_empty(options.secret_file));
   if (!file)
-    throw start_error{text_of(file.error()), true};
+    throw_start_error(file.error());
   return std::move(*file);
 }
 
@@ -72,7 +71,7 @@ std::shared_ptr<call_backend> connect_backend(const cluster_options& listed, con
   check_may_wait("connect");
   auto config = cluster_of(listed, built_in().accept_unknown(), absolute_or_empty(options.secret_file));
   if (!config)
-    throw start_error{text_of(config.error()), true};
+    throw_start_error(config.error());
   return connect_to_any({selected_group(*config, options.group)}, described, options)->get(0);
 }
 

@@ -57,7 +57,7 @@ void check_node(const cluster& file, const std::string& node, const std::filesys
   }
   try {
     local_disk files;
-    forget_other_group_count(files, file, node, directory);
+    throw_start_error(forget_other_group_count(files, file, node, directory));
     throw_start_error(check_group_directories(files, file, node, directory));
   } catch (const std::system_error&) { // There are no threads for the disk.
     throw start_error{text_of(std::current_exception()), false};
@@ -166,7 +166,7 @@ void embedding::watch_leader(std::function<void(const std::optional<leader_info>
 
 cluster embedding::checked(caf::expected<cluster> config) const {
   if (!config)
-    throw start_error{text_of(config.error()), true};
+    throw_start_error(config.error());
   if (described_ && config->state_machine != described_->name())
     throw start_error{fmt::format("the cluster file selects the state machine '{}', but this program has '{}'",
                                   config->state_machine, described_->name()),

@@ -146,7 +146,12 @@ private:
     local_disk files;
     auto directory = [this](unsigned group) { return directory_of(group_of(file_, group), options_.data_directory); };
     auto remaining = listed;
-    std::erase_if(remaining, [&](unsigned group) { return is_retired(files, directory(group)); });
+    std::erase_if(remaining, [&](unsigned group) {
+      auto has_retired = is_retired(files, directory(group));
+      if (!has_retired)
+        throw_start_error(has_retired.error());
+      return *has_retired;
+    });
     if (remaining.empty()) // The node joins again, like one without groups.
       return listed;
     for (auto group : listed)

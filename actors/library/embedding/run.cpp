@@ -349,9 +349,11 @@ program_hooks hooks_for(const common_program_options& options) {
 
 /// Returns the data directories that exist for the node: its own, or those of the groups that it should run.
 std::vector<fs::path> directories_of(const node_program_options& options) {
-  local_disk files;
+  auto found = find_group_directories(options.data_directory);
+  if (!found)
+    throw_start_error(found.error());
   std::vector<fs::path> all;
-  for (auto& [group, path] : find_group_directories(files, options.data_directory))
+  for (auto& [group, path] : *found)
     if (!options.group || group == options.group)
       all.push_back(path);
   return all.empty() && options.group.value_or(0) == 0 ? std::vector<fs::path>{options.data_directory} : all;
@@ -363,6 +365,8 @@ bool stays_removed(const registry& known, const node_program_options& options, c
   if (directories.empty() || !std::ranges::all_of(directories, [&](auto& one) { return membership::has_left(files, one); }))
     return false;
   auto file = read_cluster(options.config_file, known, options.secret_file);
+  if (!file && file.error() != caf::sec::invalid_argument) // The file may name the node.
+    throw_start_error(file.error());
   if (file && options.group)
     file = select_group(*file, options.group);
   return !file || !file->find(options.node) || !file->self_healing;
@@ -496,7 +500,7 @@ int run_dev(const registry& known, int argc, char** argv) try {
   auto config = options.config_file.empty() ? dev_cluster(options.nodes, options.first_port, known)
                                             : read_cluster(options.config_file, known);
   if (!config)
-    return bad_arguments(text_of(config.error()));
+    return report_error(config.error());
   const auto file = *config;
   *config = selected_group(file, options.group);
   if (options.config_file.empty())

@@ -63,9 +63,13 @@ public:
   }
 
 private:
-  caf::error error(const toml::source_region& where, const std::string& what) const {
+  std::string location_of(const toml::source_region& where) const {
     auto line = where.begin.line ? ":" + std::to_string(where.begin.line) : std::string{};
-    return invalid_input((field_in_line_ ? field_in_line_(where.begin.line) : file_ + line) + ": " + what);
+    return field_in_line_ ? field_in_line_(where.begin.line) : file_ + line;
+  }
+
+  caf::error error(const toml::source_region& where, const std::string& what) const {
+    return invalid_input(location_of(where) + ": " + what);
   }
 
   std::string name_of_line(toml::source_index line) const {
@@ -208,7 +212,7 @@ private:
                    bool is_required) {
     auto secrets = read_secrets(path, !is_required);
     if (!secrets)
-      refuse(where, named_by + ": " + text_of(secrets.error()));
+      throw with_context(location_of(where) + ": " + named_by, secrets.error());
     result_.secrets = std::move(*secrets);
     if (!result_.secrets.empty())
       result_.secret_file = path;

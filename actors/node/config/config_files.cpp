@@ -1,5 +1,7 @@
 #include "synod/actors/node/config/config_files.hpp"
 
+#include "synod/actors/role/diagnostics/system_errors.hpp"
+
 #include <caf/all.hpp>
 #include <caf/detail/scope_guard.hpp>
 #include <spdlog/fmt/fmt.h>
@@ -12,9 +14,9 @@
 
 #include <array>
 #include <cerrno>
-#include <cstring>
 #include <fstream>
 #include <sstream>
+#include <system_error>
 
 namespace synod {
 
@@ -28,37 +30,49 @@ caf::error bad_config_file(const std::filesystem::path& file, const std::string&
   return caf::make_error(caf::sec::invalid_argument, file.string() + ": " + why);
 }
 
-/// A container's volumes are often writable by mode, but mounted read-only.
-bool lets_everybody_replace_files(const std::filesystem::path& directory) {
+caf::error unreadable_config_file(const std::filesystem::path& file, int number = errno) {
+  return system_failure(number, file.string() + ": cannot be read: " + std::generic_category().message(number));
+}
+
+caf::error check_directory_of(const std::filesystem::path& file) {
+  auto directory = file.parent_path() / ".";
   struct stat info{};
+  if (::stat(directory.c_str(), &info) != 0)
+    return unreadable_config_file(file);
+  if ((info.st_mode & (S_IWOTH | S_ISVTX)) != S_IWOTH)
+    return caf::none;
   struct statvfs mounted{};
-  return ::stat(directory.c_str(), &info) == 0 && (info.st_mode & (S_IWOTH | S_ISVTX)) == S_IWOTH
-         && ::statvfs(directory.c_str(), &mounted) == 0 && (mounted.f_flag & ST_RDONLY) == 0;
+  if (::statvfs(directory.c_str(), &mounted) != 0)
+    return unreadable_config_file(file);
+  if ((mounted.f_flag & ST_RDONLY) != 0) // A container's volumes are often writable by mode, but mounted read-only.
+    return caf::none;
+  return bad_config_file(file,
+                         "everybody on this host can replace it: expected a directory that others cannot write (chmod o-w)");
 }
 
 } // namespace
 
 caf::expected<std::string> read_config_file(const std::filesystem::path& file, others_may allowed) {
-  auto unreadable = [&](const char* why) { return bad_config_file(file, std::string{"cannot be read: "} + why); };
   auto opened = ::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK); // Does not wait for the writer of a pipe.
   if (opened < 0)
-    return unreadable(std::strerror(errno));
+    return unreadable_config_file(file);
   auto closer = caf::detail::make_scope_guard([opened] { ::close(opened); });
   struct stat info{};
-  if (::fstat(opened, &info) != 0 || !S_ISREG(info.st_mode))
-    return unreadable("expected a regular file");
+  if (::fstat(opened, &info) != 0)
+    return unreadable_config_file(file);
+  if (!S_ISREG(info.st_mode))
+    return bad_config_file(file, "cannot be read: expected a regular file");
   if (allowed != others_may::write && (info.st_mode & S_IWOTH) != 0)
     return bad_config_file(file, "everybody on this host can change it: expected a file that others cannot write (chmod o-w)");
-  if (allowed != others_may::write && lets_everybody_replace_files(file.parent_path() / "."))
-    return bad_config_file(file,
-                           "everybody on this host can replace it: expected a directory that others cannot write (chmod o-w)");
+  if (auto problem = allowed != others_may::write ? check_directory_of(file) : caf::error{})
+    return problem;
   if (allowed == others_may::nothing && (info.st_mode & S_IROTH) != 0)
     return bad_config_file(file, "everybody on this host can read it: expected a file that others cannot read (chmod o=)");
   std::string text;
   for (std::array<char, 4096> chunk; text.size() <= max_config_file_bytes;) {
     auto count = ::read(opened, chunk.data(), chunk.size());
     if (count < 0)
-      return unreadable(std::strerror(errno));
+      return unreadable_config_file(file);
     if (count == 0)
       return text;
     text.append(chunk.data(), static_cast<size_t>(count));

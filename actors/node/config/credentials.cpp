@@ -86,7 +86,7 @@ caf::error credentials::load(bool needs_users, bool needs_certificate) {
     source.loaded = source.polled;
     auto id = (this->*source.load)();
     if (!id)
-      return invalid_input(source.option + (": " + text_of(id.error())));
+      return with_context(source.option, id.error());
     source.id = std::move(*id);
   }
   check_expiry();

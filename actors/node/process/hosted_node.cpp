@@ -52,10 +52,11 @@ endpoint peer_address_of(const node_description& node) {
 }
 
 caf::error cannot_listen_for_nodes(const node_description& node, const caf::error& cause) {
-  return runtime_failure(
+  auto text =
     fmt::format("node {}: cannot listen at {} for other nodes: {}; check that the port is free and the address is local, "
                 "or set the node's key 'listen'",
-                node.name, to_string(node.node_port()), text_of(cause)));
+                node.name, to_string(node.node_port()), text_of(cause));
+  return {cause.code(), cause.category(), caf::make_message(std::move(text))};
 }
 
 /// Returns an error if the node cannot listen at its ports. Skips port 0, which selects any free port.

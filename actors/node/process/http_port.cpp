@@ -34,7 +34,7 @@ caf::expected<http_port> open_http_port(caf::actor_system& system, const cluster
     system, options.log, [&secrets] { return secrets.http_tls(); }, limits.open_files, limits.logins,
     socket_server::port_kind::http);
   if (auto problem = clients->listen(options.where.host, options.where.port))
-    return runtime_failure("HTTP port: " + text_of(problem));
+    return with_context("HTTP port", problem);
   auto accepts_passwords = config.http_tls || config.allow_plain_traffic;
   auto trusted = is_loopback(clients->bound().host) ? http::trusted_clients::loopback : http::trusted_clients::none;
   if (options.waives_login) {

@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
 
 #include <caf/all.hpp>
@@ -99,7 +100,8 @@ caf::error process::load_credentials(const std::string& node, bool connects) {
     return caf::none;
   auto needs_users = false, needs_certificate = !connects && config_->http_tls;
   // With open metrics, only the web UI needs the users, so a node without clients may lack their file.
-  auto has_http_logins = !config_->metrics_open || ::access(config_->users_file.c_str(), R_OK) == 0;
+  auto has_http_logins = !config_->metrics_open || ::access(config_->users_file.c_str(), R_OK) == 0
+                         || system_failure(errno, {}) != caf::sec::invalid_argument;
   for (auto& hosted : config_->nodes) {
     if (connects && hosted.name != node)
       continue;
@@ -109,7 +111,7 @@ caf::error process::load_credentials(const std::string& node, bool connects) {
   credentials_.emplace(config_, options_.make_log(node));
   if (auto problem = credentials_->load(needs_users, needs_certificate)) {
     credentials_.reset();
-    return invalid_input(text_of(problem));
+    return problem;
   }
   credentials_->start_polling();
   return caf::none;
@@ -149,7 +151,10 @@ caf::expected<endpoint> process::open_dev_http(uint16_t port, bool in_container)
                                              [this](auto& node, auto& key) { return clients_at(node, key); }},
                                             options_.make_log("steps"));
   observer_ = web_ui.observer;
-  return open_http({in_container ? "0.0.0.0" : "127.0.0.1", port}, names, false, web_ui.source, in_container);
+  if (auto problem = load_credentials(names.front(), false))
+    return problem;
+  auto bound = open_http({in_container ? "0.0.0.0" : "127.0.0.1", port}, names, false, web_ui.source, in_container);
+  return bound ? bound : runtime_failure(text_of(bound.error())); // The cluster can run without this port, even a forbidden one.
 }
 
 // -- starting -------------------------------------------------------------------

@@ -35,7 +35,8 @@ caf::error find_lost_file(disk& files, const data_directory& directory) {
   if (auto abstained = frontier_files::read_abstentions(files, path, directory.id());
       !abstained && abstained.error() == caf::sec::invalid_argument)
     return abstained.error();
-  return directory.has_stored("acceptor") ? missing_log_file(files, path / "acceptor") : caf::error{};
+  auto missing = directory.has_stored("acceptor") ? missing_log_file(files, path / "acceptor") : caf::error{};
+  return missing == caf::sec::invalid_argument ? missing : caf::error{};
 }
 
 /// Returns false if the node has never accepted a peer, and could never decide a slot alone.

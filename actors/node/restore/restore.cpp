@@ -4,6 +4,7 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/node/storage/stored_commands.hpp"
+#include "synod/actors/node/storage/volume_entries.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
@@ -48,63 +49,68 @@ machine_handle machine_to_check_with(const restore_tools& tools, const cluster& 
   return made.traits().storage ? std::make_unique<unknown_machine>(made.traits().supported_versions()) : std::move(made);
 }
 
-/// Returns whether a node has started in the directory, but has never found a cluster.
-bool has_only_waited(disk& files, const fs::path& directory) {
-  auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);
-  return identity && (*identity)->getClusterId() == 0;
-}
-
 /// Exists while a restore writes the directory, so that the next restore may delete what a killed one has left.
 constexpr const char* marker_file = "restoring.new";
 
-/// Returns the entries that an interrupted restore has created. The marker alone is no proof, because it outlasts a kill at the
-/// very end, after which a node may have used the directory.
-std::vector<std::string> leftovers(disk& files, const fs::path& directory) {
-  auto names = files.list(directory);
-  auto starts = read_message<schema::Incarnation>(files, directory / data_directory::incarnation_file);
-  if (!names || !std::ranges::contains(*names, marker_file) || std::ranges::contains(*names, data_directory::identity_file)
-      || (starts && (*starts)->getNumber() > 0))
-    return {};
-  std::erase_if(*names, [](auto& name) {
-    auto is_unfinished = name.ends_with(unfinished_suffix) && name != marker_file && name != restore_scratch_directory;
-    return name != "acceptor" && name != "replica" && !data_directory::is_node_file(name) && !is_unfinished;
-  });
-  return *names;
+bool is_written_by_restore(const std::string& name) {
+  return name == "acceptor" || name == "replica" || name == "commands" || name == frontier_files::directory_name
+         || name == membership::file_name || name == data_directory::incarnation_file || name.ends_with(unfinished_suffix);
 }
 
-caf::error check_empty(disk& files, const fs::path& directory) {
+/// Returns those of `names` that a restore may delete, because they hold no data of a cluster that has run. These are the
+/// identity of a node that has only waited, or the files of an interrupted restore. The marker alone does not suffice, because
+/// it outlasts a kill at the very end, after which a node may have used the directory.
+caf::expected<std::vector<std::string>> leftovers(disk& files, const fs::path& directory, std::vector<std::string> names) {
+  const std::vector<std::string> nothing;
+  if (std::ranges::contains(names, data_directory::identity_file)) {
+    auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);
+    if (!identity)
+      return identity.error();
+    return (*identity)->getClusterId() == 0 ? std::vector<std::string>{data_directory::identity_file} : nothing;
+  }
+  if (!std::ranges::contains(names, marker_file))
+    return nothing;
+  if (std::ranges::contains(names, data_directory::incarnation_file)) {
+    auto starts = read_message<schema::Incarnation>(files, directory / data_directory::incarnation_file);
+    if (!starts)
+      return starts.error();
+    if ((*starts)->getNumber() > 0)
+      return nothing;
+  }
+  std::erase_if(
+    names, [](auto& name) { return !is_written_by_restore(name) || name == marker_file || name == restore_scratch_directory; });
+  return names;
+}
+
+/// Returns the `leftovers`, or an error if the directory has anything else that matters.
+caf::expected<std::vector<std::string>> check_empty(disk& files, const fs::path& directory) {
   auto names = files.list(directory);
   if (!names)
     return names.error();
-  for (auto& name : leftovers(files, directory))
-    std::erase(*names, name);
-  std::erase(*names, marker_file);
-  if (has_only_waited(files, directory))
-    std::erase(*names, data_directory::identity_file);
-  std::erase(*names, std::string{data_directory::identity_file} + unfinished_suffix); // A node was killed in its first start.
-  auto other = std::find_if(names->begin(), names->end(),
-                            [](auto& name) { return name != "lost+found" && name != restore_scratch_directory; });
-  if (other != names->end())
-    return cannot_restore(directory,
-                          "is not empty (found '" + *other
-                            + "'): restore never overwrites data; choose another directory, or rename this one and keep it");
-  return caf::none;
+  auto removable = leftovers(files, directory, *names);
+  if (!removable)
+    return with_context(directory.string() + ": may have data, and restore never overwrites data", removable.error());
+  // A node that was killed in its first start leaves this file.
+  auto unfinished_identity = std::string{data_directory::identity_file} + unfinished_suffix;
+  for (auto& name : *names)
+    if (!std::ranges::contains(*removable, name) && !is_volume_entry(name) && name != marker_file
+        && name != restore_scratch_directory && name != unfinished_identity)
+      return cannot_restore(directory,
+                            "is not empty (found '" + name
+                              + "'): restore never overwrites data; choose another directory, or rename this one and keep it");
+  return removable;
 }
 
 caf::error write_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
-                           const initial_state& from) {
+                           const initial_state& from, const std::vector<std::string>& removable) {
   auto& files = tools.files;
   auto& self = config.bootstrap_node();
-  if (has_only_waited(files, directory)) // Otherwise an interrupted restore would look like an empty directory.
-    for (auto& failure : {files.remove(directory / data_directory::identity_file), files.sync_directory(directory)})
-      if (failure)
-        return failure;
-  for (auto& name : leftovers(files, directory))
+  for (auto& name : removable)
     if (auto failure = files.remove(directory / name))
       return failure;
-  if (!has_entry(files, directory, marker_file))
-    if (auto marker = files.create(directory / marker_file); !marker)
-      return marker.error();
+  if (auto marker = files.create(directory / marker_file); !marker)
+    return marker.error();
+  // With the identity of a waiting node, an interrupted restore would look like an empty directory.
   if (auto failure = files.sync_directory(directory))
     return failure;
   auto end = from.slot_out;
@@ -138,7 +144,10 @@ caf::error write_directory(const restore_tools& tools, const fs::path& directory
 } // namespace
 
 caf::error check_target(disk& files, const fs::path& directory) {
-  return files.list(directory) ? check_empty(files, directory) : caf::error{}; // Creating the directory reports other errors.
+  if (!files.list(directory)) // `restore_data_directory` creates the directory, and checks it again.
+    return caf::none;
+  auto removable = check_empty(files, directory);
+  return removable ? caf::error{} : removable.error();
 }
 
 replicated_state state_before_restore(const restore_tools& tools, const cluster& config) {
@@ -174,11 +183,12 @@ caf::error restore_data_directory(const restore_tools& tools, const fs::path& di
   auto failure = tools.files.make_directory(directory);
   if (!failure)
     failure = tools.lock(directory);
-  if (!failure)
-    failure = check_empty(tools.files, directory);
   if (failure)
     return failure;
-  failure = write_directory(tools, directory, config, from);
+  auto removable = check_empty(tools.files, directory);
+  if (!removable)
+    return removable.error();
+  failure = write_directory(tools, directory, config, from, *removable);
   return failure ? runtime_failure(text_of(failure) + " (the restore is incomplete: repeat it)") : failure;
 }
 

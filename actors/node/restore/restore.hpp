@@ -36,8 +36,8 @@ caf::expected<snapshot_description> restore_from_backup(const restore_tools& too
 /// Returns a cluster with new ids, whose only member is the bootstrap node of `file`. That node must have the three Paxos roles.
 cluster restored_cluster(const restore_tools& tools, const cluster& file);
 
-/// Returns an error if the directory exists and contains anything except `lost+found` and the identity of a node that has never
-/// found a cluster.
+/// Returns an error if the directory exists and has data. It may contain the entries of an empty volume, the files of an
+/// interrupted restore, or the identity of a node that has never found a cluster.
 caf::error check_target(disk& files, const std::filesystem::path& directory);
 
 /// Returns the state before slot 1. If the registry lacks the state machine, or that lives on disk, the state's machine discards
@@ -59,7 +59,7 @@ struct initial_state {
 
 /// Creates the data directory of a node that has never started; its roles store their initial state (`role_definition::restore`).
 /// `config` comes from `restored_cluster`. The directory must be empty and unused. After an error or a crash it is not a data
-/// directory, and must be emptied.
+/// directory, and the restore can be repeated.
 caf::error restore_data_directory(const restore_tools& tools, const std::filesystem::path& directory, const cluster& config,
                                   const initial_state& from);
 

@@ -1,5 +1,6 @@
 #include "synod/actors/node/restore/surviving_databases.hpp"
 
+#include "synod/actors/node/storage/volume_entries.hpp"
 #include "synod/actors/replica/snapshots/state_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
@@ -35,8 +36,19 @@ caf::error copy_entry(disk& files, const fs::path& from, const fs::path& to, con
     return source.error();
   auto failure = files.make_directory(to);
   for (auto name = names->begin(); !failure && name != names->end(); ++name)
-    failure = copy_entry(files, from / *name, to / *name, on_copied);
+    if (!is_volume_entry(*name))
+      failure = copy_entry(files, from / *name, to / *name, on_copied);
   return failure;
+}
+
+/// Files of an earlier copy, such as a write-ahead log, would become part of the next one.
+caf::error remove_earlier_copy(disk& files, const fs::path& scratch) {
+  if (auto failure = files.make_directory(scratch.parent_path()))
+    return failure;
+  auto names = files.list(scratch.parent_path());
+  if (!names)
+    return names.error();
+  return std::ranges::contains(*names, restore_scratch_directory) ? files.remove(scratch) : caf::error{};
 }
 
 } // namespace
@@ -62,7 +74,10 @@ std::unique_ptr<state_machine> surviving_databases::reader_for(const surviving_n
 caf::expected<replicated_state> surviving_databases::open_copy(const surviving_node& node) {
   auto& files = tools_.files;
   auto original = node.directory / "replica" / state_directory::name;
-  if (has_entry(files, original.parent_path(), state_directory::damage_file))
+  auto neighbours = files.list(original.parent_path());
+  if (!neighbours)
+    return neighbours.error();
+  if (std::ranges::contains(*neighbours, state_directory::damage_file))
     return runtime_failure(original.string() + ": the database is damaged; if no intact one survives, delete the file "
                            + state_directory::damage_file + " next to it, and try again");
   auto reader = reader_for(node);
@@ -71,8 +86,7 @@ caf::expected<replicated_state> surviving_databases::open_copy(const surviving_n
   if (copied_ != node.directory) {
     copied_.clear();
     is_created_ = true;
-    auto failure =
-      has_entry(files, directory_.parent_path(), restore_scratch_directory) ? files.remove(directory_) : caf::error{};
+    auto failure = remove_earlier_copy(files, directory_);
     auto on_copied = [bytes = uint64_t{0}, total = files.used_bytes(original),
                       on_progress = tools_.progress_of("copying " + original.string())](size_t further) mutable {
       if (on_progress)
@@ -121,13 +135,16 @@ caf::expected<fs::path> surviving_databases::export_snapshot(const surviving_nod
 
 caf::expected<fs::path> export_database(const restore_tools& tools, const cluster& file, const fs::path& directory) {
   auto replica = directory / "replica";
-  if (!has_entry(tools.files, replica, state_directory::name))
-    return invalid_input(directory.string() + ": has no database; a state in memory needs no export");
   if (auto failure = tools.lock(directory))
     return failure;
   auto node = read_surviving_node(tools.files, directory, file);
   if (!node)
     return node.error();
+  auto names = node->has_replica ? tools.files.list(replica) : std::vector<std::string>{};
+  if (!names)
+    return names.error();
+  if (!std::ranges::contains(*names, state_directory::name))
+    return invalid_input(directory.string() + ": has no database; a state in memory needs no export");
   surviving_databases databases{tools, file, directory};
   auto written = databases.export_snapshot(*node);
   if (!written)

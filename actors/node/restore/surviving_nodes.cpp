@@ -2,6 +2,7 @@
 
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
+#include "synod/actors/node/storage/volume_entries.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
 
@@ -38,9 +39,12 @@ caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesy
   if (!stored)
     return stored.error();
   auto& identity = *stored;
-  if (auto reason = data_directory::check_format(*identity))
+  if (auto reason = data_directory::check_format(*identity); reason && !data_directory::can_restore(*identity))
     return invalid_input(directory.string() + ": " + *reason);
   surviving_node node{directory, identity->getNode().cStr(), identity->getId(), identity->getClusterId()};
+  node.has_replica = std::ranges::contains(*names, "replica");
+  node.has_previous = std::ranges::contains(*names, data_directory::previous_directory);
+  node.is_before_1_0 = identity->getFormatVersion() < data_directory::format_version;
   if (node.cluster_id == 0)
     return node;
   // The state machine must compute the same state again, so its options must not differ.
@@ -52,11 +56,14 @@ caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesy
       node.missing.emplace_back(entry.cStr());
   if (std::ranges::contains(*names, "acceptor")) {
     auto log = files.list(directory / "acceptor");
-    node.has_log = !log || !std::ranges::all_of(*log, [](auto& name) { return name.ends_with(unfinished_suffix); });
+    node.has_log =
+      !log || !std::ranges::all_of(*log, [](auto& name) { return name.ends_with(unfinished_suffix) || is_volume_entry(name); });
     for (auto entry : identity->getRequiredEntries())
       node.has_log |= entry == "acceptor";
   }
-  if (auto problem = node.members.read(files, directory, node.cluster_id))
+  auto problem = node.members.read(files, directory, node.cluster_id);
+  auto lacks_only_id = problem && node.is_before_1_0 && !node.members.read(files, directory, 0);
+  if (problem && !lacks_only_id)
     node.unreadable.push_back(text_of(problem));
   return node;
 }

@@ -20,6 +20,9 @@ struct surviving_node {
   std::vector<std::string> unreadable{}; ///< errors about files that a restore can do without
   std::vector<std::string> missing{};    ///< entries that the directory had at the node's last start
   bool has_log = false;                  ///< false also if the first start has ended before the log existed
+  bool has_replica = false;              ///< the replica's directory exists
+  bool has_previous = false;             ///< `data_directory::previous_directory` exists
+  bool is_before_1_0 = false;            ///< see `changed_results`; files that release 0.9.0 wrote also lack the cluster's id
 };
 
 /// Returns an error if the directory is not a data directory, or has other shared settings than `file`. Blocks.

@@ -18,8 +18,8 @@ constexpr size_t max_read_bytes = 4u << 20;
 } // namespace
 
 caf::error surviving_slots::add(const source& from, const progress& reading) {
-  log_segments segments{
-    {from.data_directory / "acceptor", from.cluster, from.node, log_segments::smallest_bytes, 0, true, from.cluster_id}};
+  log_segments segments{{from.data_directory / "acceptor", from.cluster, from.node, log_segments::smallest_bytes, 0, true,
+                         from.cluster_id, from.may_lack_cluster_id}};
   auto voter = names_.try_emplace(from.node, names_.size()).first->second;
   auto visit = [&](record_kind kind, const block_ptr& content, const record_position& where) {
     if (kind != record_kind::pvalue)

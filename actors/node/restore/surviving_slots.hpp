@@ -37,6 +37,7 @@ public:
     std::string cluster;
     std::string node;
     uint64_t cluster_id = 0;
+    bool may_lack_cluster_id = false;
   };
 
   explicit surviving_slots(disk& files) : files_{files} {}

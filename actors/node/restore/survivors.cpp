@@ -1,5 +1,6 @@
 #include "synod/actors/node/restore/survivors.hpp"
 
+#include "synod/actors/node/restore/changed_results.hpp"
 #include "synod/actors/node/restore/restored_log.hpp"
 #include "synod/actors/node/restore/surviving_databases.hpp"
 #include "synod/actors/node/restore/surviving_nodes.hpp"
@@ -128,11 +129,13 @@ private:
       auto node = read_surviving_node(tools_.files, directory, file_);
       if (!node)
         return node.error();
-      nodes_.push_back(std::move(*node));
       auto set_aside = directory / data_directory::previous_directory; // The last copy, if the healing was interrupted.
-      if (auto old = read_surviving_node(tools_.files, set_aside, file_);
-          old && !std::ranges::contains(options_.directories, set_aside))
+      if (!nodes_.emplace_back(std::move(*node)).has_previous || std::ranges::contains(options_.directories, set_aside))
+        continue;
+      if (auto old = read_surviving_node(tools_.files, set_aside, file_))
         nodes_.push_back(std::move(*old));
+      else if (old.error() != caf::sec::invalid_argument)
+        slots_.note_damage(text_of(old.error()));
     }
     auto warnings = check_one_cluster(nodes_);
     if (!warnings)
@@ -155,7 +158,7 @@ private:
           report_.warnings.push_back(text);
       if (!node.has_log)
         continue;
-      if (auto failure = slots_.add({node.directory, file_.name, node.name, node.cluster_id},
+      if (auto failure = slots_.add({node.directory, file_.name, node.name, node.cluster_id, node.is_before_1_0},
                                     tools_.progress_of("reading the log in " + node.directory.string())))
         return failure;
     }
@@ -173,9 +176,11 @@ private:
 
   void find_states(const surviving_node& node, std::vector<stored_state>& all) {
     auto directory = node.directory / "replica";
-    auto names = tools_.files.list(directory);
-    if (!names)
+    if (!node.has_replica)
       return;
+    auto names = tools_.files.list(directory);
+    if (!names) // Its state may be later than all logs, so even a complete older one proves nothing.
+      return slots_.note_damage(text_of(names.error()));
     auto comparison = read_comparison(tools_.files, directory);
     if (!comparison)
       report_.warnings.push_back(text_of(comparison.error()) + "; the replica may have been quarantined");
@@ -233,7 +238,8 @@ private:
   /// Returns false after a warning if the state is unusable.
   bool use(const stored_state& found) {
     auto file = found.is_database ? databases_.export_snapshot(*found.node) : found.path;
-    auto state = file ? read_state(tools_, *file, file_, found.node->cluster_id) : file.error();
+    auto cluster_id = found.node->is_before_1_0 ? 0 : found.node->cluster_id; // `find_states` has checked an existing id.
+    auto state = file ? read_state(tools_, *file, file_, cluster_id) : file.error();
     if (!state) {
       report_.warnings.push_back(text_of(state.error()));
       return false;
@@ -267,13 +273,14 @@ private:
                                     file_.options_of("replica").duration("session-lifetime").count()};
     surviving_commands commands{start};
     std::map<slot_number, surviving_slot> failed_slots; // those with any failed command
+    auto is_before_1_0 = std::ranges::any_of(nodes_, &surviving_node::is_before_1_0);
     auto add = [&](const surviving_slot& slot) {
       if (auto danger = failures_.judge(slot))
         report_danger(*danger, slot);
       if (failures_.concerns(slot))
         failed_slots.emplace(slot.number, slot);
       commands.add(slot);
-      return caf::error{};
+      return is_before_1_0 && !failures_.fails_as_whole(slot) ? check_results(slot) : caf::error{};
     };
     if (auto failure = slots_.for_each(add, tools_.progress_of("selecting the commands")))
       return failure;
@@ -294,6 +301,23 @@ private:
       report_.warnings.push_back(fmt::format("{} of the commands are transactions with WATCH. After a gap, keys have other "
                                              "versions, so such a transaction may have no effect although it was acknowledged",
                                              selected.watching));
+    return caf::none;
+  }
+
+  /// Returns an error if the new cluster might perform a command of an earlier release with another result.
+  caf::error check_results(const surviving_slot& slot) const {
+    const changed_results changed{file_.state_machine, unwrap_};
+    for (auto& value : slot.values)
+      for (auto request : value->getValue().getRequests())
+        for (operation_reader all{request.isCommands() ? request.getCommands().getOperations() : schema::Operations::Reader{}};
+             all.next();)
+          if (changed.may_include(*all, value->getValue().getMachineVersion()))
+            return invalid_input(fmt::format(
+              "slot {}: the command '{}' is only in a log from before release 1.0, and this release may perform it with another "
+              "result; nothing was created. Name the directories of all nodes, because another one may have a later state. "
+              "Otherwise run the cluster with release 0.10.0, take a backup with its synod-ctl, and restore that with this "
+              "release (see backup.md)",
+              slot.number, text_of_operation(*all, unwrap_)));
     return caf::none;
   }
 

@@ -4,8 +4,10 @@
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/node/storage/peer_identities.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
+#include "synod/actors/node/storage/volume_entries.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
 #include "synod/messages/log.capnp.h"
 
@@ -31,7 +33,7 @@ bool has(const std::vector<std::string>& names, const std::string& name) {
 
 /// Returns whether the entry belongs to the file system or is an unfinished file left by a crash.
 bool is_ignored_entry(const std::string& name) {
-  return name == "lost+found" || name.ends_with(unfinished_suffix);
+  return is_volume_entry(name) || name.ends_with(unfinished_suffix);
 }
 
 /// Returns whether a required entry is a file. All others are directories of roles.
@@ -80,14 +82,19 @@ caf::error data_directory::read(disk& files, const std::vector<std::string>& rol
   return is_empty() ? caf::error{} : find_missing(files, *names, roles);
 }
 
+bool data_directory::can_restore(schema::Identity::Reader identity) {
+  return identity.getFormatVersion() >= oldest_format_version && identity.getFormatVersion() <= format_version;
+}
+
 std::optional<std::string> data_directory::check_format(schema::Identity::Reader identity) {
   auto found = identity.getFormatVersion();
   if (found == format_version)
     return std::nullopt;
   auto* advice = found > format_version ? "keep the directory, and use it with the later release that wrote it"
-                                        : "run the cluster with release 0.10.0, take a backup with its synod-ctl, and restore "
-                                          "that into a new directory with this release (see upgrades.md)";
-  return fmt::format("has format version {}, but this program supports only version {}; {}", found, format_version, advice);
+                 : can_restore(identity)
+                   ? "stop all nodes, and run synod-ctl restore with their directories and a new one (see upgrades.md)"
+                   : "keep the directory, and use it with the program that wrote it";
+  return fmt::format("has format version {}, but a node of this release needs version {}; {}", found, format_version, advice);
 }
 
 std::string data_directory::shared_settings_in(disk& files, const fs::path& path) {
@@ -171,8 +178,13 @@ caf::error data_directory::mark_as_older_copy(disk& files) {
 /// Moves only entries that a node creates, because the directory is deleted later.
 caf::error data_directory::set_aside(disk& files, node_id next_id, const std::vector<std::string>& roles) {
   auto previous = path_ / previous_directory;
-  auto earlier = files.list(previous);
-  auto problem = earlier && !earlier->empty() ? files.remove(previous) : caf::error{};
+  auto names = files.list(path_);
+  if (!names)
+    return names.error();
+  auto has_earlier = has(*names, previous_directory) ? contains_data(files, previous) : false;
+  if (!has_earlier)
+    return has_earlier.error();
+  auto problem = *has_earlier ? files.remove(previous) : caf::error{};
   if (!problem)
     problem = files.make_directory(previous);
   if (!problem)
@@ -268,6 +280,10 @@ caf::error data_directory::seal(disk& files, const cluster& config) {
 
 namespace {
 
+caf::error lock_problem(const fs::path& directory, const char* doing, int number = errno) {
+  return system_failure(number, text_of(file_problem(directory, doing, number)));
+}
+
 /// Returns whether the path still refers to the open descriptor.
 bool is_at(int opened, const fs::path& path) {
   struct stat held{};
@@ -286,10 +302,10 @@ directory_lock::~directory_lock() {
 caf::error directory_lock::acquire(const fs::path& directory) {
   directory_ = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (directory_ < 0)
-    return file_problem(directory, "cannot open");
+    return lock_problem(directory, "cannot open");
   if (::flock(directory_, LOCK_EX | LOCK_NB) != 0)
     return errno == EWOULDBLOCK ? runtime_failure(directory.string() + ": another process uses this data directory")
-                                : file_problem(directory, "cannot lock");
+                                : lock_problem(directory, "cannot lock");
   if (!is_at(directory_, directory))
     return runtime_failure(directory.string() + ": was replaced by another directory while it was being locked");
   return caf::none;

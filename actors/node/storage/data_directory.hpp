@@ -29,7 +29,9 @@ namespace synod {
 /// damaged directory is `invalid_argument`. Other errors mean that the directory is unreadable or unwritable.
 class data_directory {
 public:
-  static constexpr uint32_t format_version = 9; ///< release 0.10.0 had 7 and 8
+  static constexpr uint32_t format_version = 9;
+  /// Releases 0.9.0 and 0.10.0 wrote 7, and 8 with a database. Only a restore reads these formats.
+  static constexpr uint32_t oldest_format_version = 7;
   static constexpr const char* identity_file = "identity";
   static constexpr const char* incarnation_file = "incarnation";
   static constexpr const char* previous_directory = "previous";
@@ -63,7 +65,8 @@ public:
   /// Records this start, after `seal`. `number` is random, `record_number` the last record of the acceptor's log.
   caf::error add_start(disk& files, uint64_t number, uint64_t record_number);
 
-  /// Returns why this program cannot use the format of a directory, or `nullopt` if it can.
+  static bool can_restore(schema::Identity::Reader identity);
+  /// Returns why a node cannot use the format of a directory, or `nullopt` if it can.
   static std::optional<std::string> check_format(schema::Identity::Reader identity);
   /// Returns the stored shared settings, or an empty string if `identity` is missing or unreadable.
   static std::string shared_settings_in(disk& files, const std::filesystem::path& path);

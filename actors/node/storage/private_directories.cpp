@@ -1,5 +1,7 @@
 #include "synod/actors/node/storage/private_directories.hpp"
 
+#include "synod/actors/node/storage/volume_entries.hpp"
+
 #include <spdlog/spdlog.h>
 
 #include <sys/stat.h>
@@ -43,7 +45,8 @@ size_t restrict_tree(const fs::path& directory, spdlog::logger& log, const std::
   size_t changed = restrict_to_owner(directory, log);
   std::error_code failure, unknown;
   for (fs::directory_iterator i{directory, failure}, end; !failure && i != end; i.increment(failure))
-    if (i->is_directory(unknown) && (!i->is_symlink(unknown) || (is_linked_role(*i))))
+    if (!is_volume_entry(i->path().filename().string()) && i->is_directory(unknown)
+        && (!i->is_symlink(unknown) || (is_linked_role(*i))))
       changed += restrict_tree(*i, log, {});
   return changed;
 }
@@ -64,7 +67,7 @@ void make_parent_private(const fs::path& of_group, spdlog::logger& log) {
   auto has_only_groups = true;
   std::error_code failure;
   for (fs::directory_iterator i{parent, failure}, end; !failure && i != end; i.increment(failure))
-    if (auto name = i->path().filename().string(); name != "lost+found")
+    if (auto name = i->path().filename().string(); !is_volume_entry(name))
       has_only_groups &= name.find_first_not_of("0123456789") == name.npos;
   if (restrict_to_owner(parent, log, has_only_groups && !failure))
     report_change(parent, log);

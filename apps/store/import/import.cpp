@@ -25,7 +25,7 @@ caf::expected<server_access> access_to(redis_url url, const import_options::logi
   if (!options.password_file.empty()) {
     auto text = read_config_file(options.password_file);
     if (!text)
-      return invalid_input(text_of(text.error()));
+      return text.error();
     url.password = text->substr(0, text->find_first_of("\r\n"));
   } else if (auto* password = std::getenv(variable); password && url.password.empty()) {
     url.password = password;
@@ -36,7 +36,7 @@ caf::expected<server_access> access_to(redis_url url, const import_options::logi
     return server_access{url};
   auto tls = load_certificates(tls_side::connects, {options.certificate, options.key, options.authorities});
   if (!tls)
-    return invalid_input(text_of(tls.error()));
+    return tls.error();
   return server_access{url, *tls};
 }
 

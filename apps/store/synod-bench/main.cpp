@@ -221,7 +221,7 @@ int main(int argc, char** argv) {
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);
   if (auto problem = load_credentials(credentials, settings))
-    return synod::bad_arguments(synod::text_of(problem));
+    return synod::report_error(problem);
   if (targets.empty())
     targets.push_back("127.0.0.1:7101");
   for (auto& target : targets)

@@ -165,7 +165,7 @@ TEST_CASE_FIXTURE(fixture, "a directory that was made by another version is refu
   REQUIRE(wrong);
   CHECK((on.copy() == before));
   CHECK(wrong == caf::sec::invalid_argument);
-  CHECK(text_of(wrong).contains("has format version 6, but this program supports only version 9"));
+  CHECK(text_of(wrong).contains("has format version 6, but a node of this release needs version 9"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a directory that holds something else is refused") {
