@@ -9,11 +9,6 @@
 
 namespace synod {
 
-bool has_entry(disk& files, const std::filesystem::path& directory, std::string_view name) {
-  auto names = files.list(directory);
-  return names && std::ranges::contains(*names, name);
-}
-
 caf::error disk_full_error(std::string text) {
   return caf::make_error(caf::sec::runtime_error, std::move(text), static_cast<int32_t>(ENOSPC));
 }

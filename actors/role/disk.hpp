@@ -24,8 +24,8 @@ namespace synod {
 /// delays and fails writes.
 ///
 /// The operations block. Call them only while the node starts, or in work passed to `submit`. Each error names the file and the
-/// operation. Never retry a failed write or sync, because the file's content is then unknown. If the cause was a full disk
-/// (`is_disk_full`), the data may be written to another file.
+/// operation. Never retry a failed write or sync, because the file's content is then unknown. Only after a full disk
+/// (`is_disk_full`), the same write may be repeated, or the data may be written to another file.
 class disk {
 public:
   /// An open file. Closed when it is destroyed.
@@ -44,7 +44,7 @@ public:
     /// Fills `into`. Returns an error if the file is too short.
     virtual caf::error read(size_t offset, std::span<std::byte> into) const = 0;
 
-    /// Writes and syncs. After one failure, all later calls fail, because the file's content is unknown.
+    /// Writes and syncs. After one failure other than a full disk, all later calls fail, because the file's content is unknown.
     caf::error append(size_t offset, std::span<const std::span<const std::byte>> parts);
     /// Records and returns the outcome of an append that a `disk` implementation performed without calling `append`.
     caf::error appended(caf::error outcome);
@@ -113,9 +113,6 @@ public:
   /// Appends records in order with the other work of `lane::durable`. An implementation may use asynchronous I/O for this.
   virtual void append(records batch, completion done);
 };
-
-/// Returns whether a readable directory contains a file or directory of that name. Blocks.
-bool has_entry(disk& files, const std::filesystem::path& directory, std::string_view name);
 
 /// Returns the error for a full disk or an exceeded quota. The disk is healthy, so the caller may create the file again later.
 caf::error disk_full_error(std::string text);
