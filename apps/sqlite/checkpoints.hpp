@@ -19,6 +19,12 @@ namespace synod::sqlite {
 /// All functions block, and throw `native_error`. Checkpoints for a mark that no replica has made are not recorded.
 class checkpoints {
 public:
+  enum class outcome { finished, hindered, lacks_space }; ///< Readers hinder a checkpoint.
+
+  /// Call it before any connection of this process opens the database. After a failed sync of an earlier process, the page cache
+  /// has data that the disk lacks. This drops such pages, so that SQLite recovers from what is stored.
+  static void evict_unproven(const std::filesystem::path& database);
+
   /// `of` must outlive this object, and must use a WAL before the other calls. Closing it removes only an empty WAL.
   checkpoints(const connection& of, const std::filesystem::path& database);
   ~checkpoints();
@@ -28,26 +34,24 @@ public:
   /// Reports damage if the database has lost commits. Call it before the first write, with the mark of the last commit.
   void check(std::string_view mark);
 
-  // The next functions need the mark of a synced commit, and no open transaction. They ignore a full disk and SQLite's
-  // errors, which lose nothing.
+  // The next functions need the mark of a synced commit, and no open transaction. A reader or a full disk only delays a
+  // checkpoint. After any other error, the file may lack pages that SQLite never copies again, so the process must stop.
 
   /// Makes a checkpoint if the WAL has 16 MiB.
   void run_if_due(std::string_view mark);
   /// Returns whether readers have let the WAL grow to 64 MiB.
   bool is_wal_large() const;
-  /// Makes a checkpoint, and then empties the WAL. Returns false at once if a reader prevents that.
-  bool truncate(std::string_view mark);
+  /// Makes a checkpoint, and then empties the WAL. Never waits for a reader.
+  outcome truncate(std::string_view mark);
 
 private:
-  enum class outcome { finished, hindered, failed }; // Readers hinder a checkpoint.
-
   outcome run(std::string_view mark);
   bool record(std::optional<commit_position> position, uint32_t unfinished_frames);
   uint32_t wal_frames() const;
   bool is_wal_empty() const;
+  sqlite3_file* file_of(int request) const;
 
   const connection& connection_;
-  std::filesystem::path wal_;
   record_file file_;
 };
 

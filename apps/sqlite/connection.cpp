@@ -179,7 +179,9 @@ bool connection::truncate_wal() const {
   sqlite3_busy_timeout(get(), 0);
   auto code = sqlite3_wal_checkpoint_v2(get(), "main", SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr);
   sqlite3_busy_timeout(get(), busy_timeout_ms);
-  return code != SQLITE_BUSY;
+  if (code != SQLITE_OK && code != SQLITE_BUSY)
+    throw_last_error(get());
+  return code == SQLITE_OK;
 }
 
 statement connection::prepare(const std::string& sql) const {

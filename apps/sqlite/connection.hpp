@@ -1,6 +1,7 @@
 // Owners for SQLite's handles.
 #pragma once
 
+#include "synod/actors/role/machine/machine_storage.hpp"
 #include "synod/apps/sqlite/values.hpp"
 
 #include <sqlite3.h>
@@ -24,6 +25,7 @@ public:
   bool is_damage() const { return primary_code() == SQLITE_CORRUPT || primary_code() == SQLITE_NOTADB; }
   /// Returns whether all replicas get this error, whatever their disks and memory do.
   bool is_deterministic() const;
+  storage_failure as_failure() const { return {std::string{"SQLite: "} + what(), is_damage(), code == SQLITE_IOERR_READ}; }
 
   int code;
 };
@@ -76,8 +78,7 @@ public:
   void execute(const std::string& sql) const;
   /// Returns the only value of a result.
   int64_t number(const std::string& sql) const { return rows<int64_t>(sql).at(0); }
-  /// Moves the WAL into the database, and empties it. Returns false at once if a reader prevents that. Ignores other errors,
-  /// which lose nothing.
+  /// Moves the WAL into the database, and empties it. Returns false at once if a reader prevents that.
   bool truncate_wal() const;
   /// Sets an `SQLITE_DBCONFIG_` flag.
   void configure(int option, bool is_on) const { sqlite3_db_config(get(), option, int{is_on}, nullptr); }

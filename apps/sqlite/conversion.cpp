@@ -1,6 +1,7 @@
 #include "synod/apps/sqlite/conversion.hpp"
 
 #include "synod/actors/library/embedding/backup_files.hpp"
+#include "synod/actors/library/embedding/storage_files.hpp"
 #include "synod/apps/sqlite/database.hpp"
 #include "synod/apps/sqlite/dump.hpp"
 #include "synod/apps/sqlite/dump_text.hpp"
@@ -46,6 +47,7 @@ private:
   void commit(std::string_view mark) override { opened_.value().commit(mark); }
   void close() override { opened_.reset(); }
   std::optional<storage_failure> failure() const override { return opened_ ? opened_->failure() : std::nullopt; }
+  storage_format* file_format() override { return (opened_ ? *opened_ : opened_.emplace()).synod_file_format(); }
 
   fs::path file_;
   database_options options_;

@@ -1,15 +1,21 @@
 #include "synod/apps/sqlite/database.hpp"
 
+#include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/hosting/own_process.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
+#include "synod/actors/role/storage_format.hpp"
 #include "synod/apps/sqlite/checkpoints.hpp"
 #include "synod/apps/sqlite/dump.hpp"
 #include "synod/apps/sqlite/file_system.hpp"
 #include "synod/apps/sqlite/local_time.hpp"
+#include "synod/apps/sqlite/mark_table.hpp"
+#include "synod/apps/sqlite/next_file.hpp"
+#include "synod/apps/sqlite/page_checksum.hpp"
 #include "synod/apps/sqlite/statement_limit.hpp"
 #include "synod/apps/sqlite/statements.hpp"
 #include "synod/apps/sqlite/tables.hpp"
+#include "synod/apps/sqlite/verification.hpp"
 #include "synod/messages/status.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -20,10 +26,12 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr size_t mark_part_bytes = 1u << 20;
-
-storage_failure failure_of(const native_error& error) {
-  return {std::string{"SQLite: "} + error.what(), error.is_damage()};
+/// Returns a function that records a failure. Later ones are only effects of the first.
+file_system::fault_handler recorder_of(std::optional<storage_failure>& first) {
+  return [&first](storage_failure found) {
+    if (!first)
+      first = std::move(found);
+  };
 }
 
 /// Runs `use`, and records each error of SQLite as a failure of the storage.
@@ -33,7 +41,7 @@ auto or_fail(std::optional<storage_failure>& failure, Use use) try {
     throw std::runtime_error{failure->text};
   return use();
 } catch (const native_error& error) {
-  failure = failure_of(error);
+  recorder_of(failure)(error.as_failure());
   throw;
 }
 
@@ -88,56 +96,58 @@ public:
                                     options.cache_bytes >> 10, 64u << 20));
     if (connection_.rows<std::string>("PRAGMA main.journal_mode = WAL").at(0) != "wal")
       throw native_error{"the file system does not support a WAL", SQLITE_CANTOPEN};
-    connection_.execute("BEGIN IMMEDIATE");
+    begin();
+    next_file::remove_leftover(file()); // This also syncs the name of the WAL, where SQLite would ignore an error.
   }
 
-  /// Empties the WAL, but only after a commit of this connection. The commit of an earlier process may be unsynced.
+  /// Empties the WAL, but only after a commit of this connection. Until then, the file may belong to another cluster.
   ~open_database() {
     if (!has_committed_ || failure_)
       return;
     try {
       connection_.execute("ROLLBACK");
-      checkpoints_->truncate(read_mark());
+      checkpoints_->truncate(stored_mark(connection_));
     } catch (const std::exception&) { // The next start reads the WAL, as after a crash.
     }
   }
 
   /// Returns the mark of the last commit, or throws if commits are lost.
   std::string checked_mark() {
-    auto mark = read_mark();
+    auto mark = stored_mark(connection_);
     checkpoints_->check(mark);
     return mark;
   }
 
-  std::string read_mark() const {
-    std::string mark;
-    if (!connection_.rows<int64_t>("SELECT 1 FROM main.sqlite_schema WHERE name = ?", mark_table_).empty())
-      for (auto& part : connection_.rows<blob>("SELECT part FROM " + mark_table_ + " ORDER BY rowid"))
-        mark.append(part.begin(), part.end());
-    return mark;
-  }
-
-  /// Always changes pages, so that SQLite also syncs a commit of an earlier process.
   void commit(std::string_view mark) {
-    connection_.check_transaction();
-    connection_.execute("CREATE TABLE IF NOT EXISTS " + mark_table_ + "(part BLOB)");
-    connection_.execute("DELETE FROM " + mark_table_);
-    auto insert = connection_.prepare("INSERT INTO " + mark_table_ + " VALUES(?)");
-    for (auto rest = mark; !rest.empty(); rest.remove_prefix(std::min(rest.size(), mark_part_bytes))) {
-      const value_view part = std::span{reinterpret_cast<const uint8_t*>(rest.data()), std::min(rest.size(), mark_part_bytes)};
-      insert.run({&part, 1});
-    }
+    store_mark(connection_, mark);
+    // DROP TABLE frees the old place of a moved root without writing it, so it would have no checksum. Such a root is new only
+    // if the database was nearly empty, so this moves only pages of the present transaction.
+    if (std::exchange(file_system_.has_read_unwritten_page, false))
+      connection_.execute("PRAGMA incremental_vacuum");
     auto has_shrunk = return_free_pages();
     connection_.execute("COMMIT");
     has_committed_ = true;
+    has_uncommitted_writes_ = false;
     if (has_shrunk || wants_commit_ || checkpoints_->is_wal_large()) // Only a checkpoint makes the file smaller.
-      wants_commit_ = !checkpoints_->truncate(mark) || has_shrunk;
+      wants_commit_ = checkpoints_->truncate(mark) == checkpoints::outcome::hindered || has_shrunk;
     else
       checkpoints_->run_if_due(mark);
     hindered_commits_ = checkpoints_->is_wal_large() && exports_.use_count() == 1 ? hindered_commits_ + 1 : 0;
-    connection_.execute("BEGIN IMMEDIATE");
+    begin();
   }
 
+  /// Returns false if a reader or a full disk prevents that. Requires that all writes are committed.
+  bool empty_wal() {
+    check_invariant(!has_uncommitted_writes_, "S1", "emptying the WAL would undo writes");
+    connection_.execute("ROLLBACK");
+    auto outcome = checkpoints_->truncate(stored_mark(connection_));
+    begin();
+    return outcome == checkpoints::outcome::finished;
+  }
+
+  bool has_checksums() const { return file_system_.has_checksums(); }
+  /// Returns whether the database has no tables, and nothing depends on its file.
+  bool is_unused() const { return !has_uncommitted_writes_ && exports_.use_count() == 1 && !has_user_schema(connection_); }
   bool wants_commit() const { return wants_commit_; }
   /// Such commits are at least 200 ms apart, so no query of this replica lasts for all of them.
   bool is_wal_pinned() const { return hindered_commits_ > 2 * options_.max_query_time / std::chrono::milliseconds{200}; }
@@ -190,6 +200,11 @@ public:
   bool has_used_host_zone() const { return has_used_host_zone_; }
 
 private:
+  void begin() {
+    connection_.execute("BEGIN IMMEDIATE");
+    file_system_.committed_pages = connection_.number("PRAGMA page_count");
+  }
+
   /// The queries of one transaction share their limit, because all writes of the cluster wait for them.
   std::chrono::milliseconds time_since_first_read(const machine_attempt* attempt) {
     if (!attempt || attempt->number() == 0)
@@ -202,7 +217,7 @@ private:
 
   /// Cuts up to 32 MiB off the file, and returns whether it has done so. The pages that move pass through the WAL.
   bool return_free_pages() {
-    constexpr uintmax_t min_pages = 256, max_pages = 8192, page_bytes = 4096;
+    constexpr uintmax_t min_pages = 256, max_pages = 8192;
     if (connection_.number("PRAGMA freelist_count") < int64_t{min_pages} || connection_.number("PRAGMA auto_vacuum") == 0)
       return false;
     std::error_code ignored;
@@ -272,7 +287,7 @@ private:
   void write(const std::function<void()>& command, machine_attempt* attempt) {
     connection_.check_transaction(); // The savepoint would start a transaction of its own.
     or_fail(failure_, [this] { savepoint_.run(); });
-    is_writing_ = true;
+    is_writing_ = has_uncommitted_writes_ = true;
     auto thrown = run_write(command, attempt);
     or_fail(failure_, [&] { end_write(outcome_of_write(attempt, thrown), thrown); });
     if (thrown)
@@ -317,8 +332,8 @@ private:
     if (connection_.is_in_transaction())
       connection_.execute("ROLLBACK");
     if (frees_space) // See the destructor.
-      wants_commit_ |= !has_committed_ || !checkpoints_->truncate(read_mark());
-    connection_.execute("BEGIN IMMEDIATE");
+      wants_commit_ |= !has_committed_ || checkpoints_->truncate(stored_mark(connection_)) == checkpoints::outcome::hindered;
+    begin();
     statements_.end_write();
     statements_.reload_schema();
   }
@@ -361,7 +376,6 @@ private:
     statements_.end_write();
   }
 
-  const std::string mark_table_ = std::string{reserved_prefix} + "_mark";
   fs::path directory_;
   const database_options& options_;
   std::optional<storage_failure>& failure_;
@@ -372,7 +386,7 @@ private:
   machine_attempt* attempt_ = nullptr;
   uint64_t reading_attempt_ = 0; // the latest transaction with a query
   std::chrono::steady_clock::time_point first_read_;
-  file_system file_system_{directory_};
+  file_system file_system_{directory_, recorder_of(failure_), !is_reader()};
   connection connection_{file(), is_reader() ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
                          file_system_.name()};
   std::optional<checkpoints> checkpoints_ = is_reader() ? std::nullopt : std::make_optional<checkpoints>(connection_, file());
@@ -385,13 +399,91 @@ private:
   bool is_writing_ = false;
   bool has_lost_transaction_ = false; // in the present write, and on all replicas
   bool has_committed_ = false;
+  bool has_uncommitted_writes_ = false;
   bool wants_commit_ = false;
   bool has_used_host_zone_ = false;
   int64_t hindered_commits_ = 0; // in a row
   std::shared_ptr<const void> exports_ = std::make_shared<int>();
 };
 
-database::database(database_options options) : options_{std::move(options)} {
+/// Replaces the file, for a restore or to give its pages checksums.
+class database::checksum_format final : public storage_format {
+public:
+  explicit checksum_format(database& of) : of_{of} {}
+
+  void use_rules(uint16_t version) override { allows_checksums_ = version >= first_rules_with_checksums; }
+
+  bool is_outdated() const override {
+    return lacks_checksums() && or_fail(of_.failure_, [this] { return has_user_schema(of_.opened_->main()); });
+  }
+
+  // VACUUM could reserve the bytes too, but it may renumber rows.
+  void convert(const progress& on_progress) override {
+    or_fail(of_.failure_, [&] {
+      auto total_bytes = static_cast<uint64_t>(of_.checked_open().main().number("PRAGMA page_count")) * page_bytes;
+      auto read = [&, source = std::shared_ptr<snapshot_source>{}, bytes = uint64_t{0}]() mutable {
+        if (!source) // An earlier reader would keep the WAL from being emptied.
+          source = of_.begin_snapshot();
+        auto next = source->next();
+        auto* chunk = std::get_if<snapshot_source::chunk>(&next);
+        if (bytes += chunk ? chunk->size() : 0; on_progress)
+          on_progress(std::min(bytes, total_bytes), total_bytes);
+        return chunk ? std::string{*chunk} : std::string{};
+      };
+      try {
+        replace_file(std::move(read));
+      } catch (const native_error& why) {
+        if (!of_.failure_ && of_.opened_->main().is_in_transaction()) // Only the new file has failed.
+          throw error{why.as_failure().text};
+        throw;
+      }
+    });
+  }
+
+  bool verify(const fs::path& directory, const progress& on_progress) const override {
+    return verify_pages(directory / file_name, on_progress);
+  }
+
+  /// A new file is created before the rules are known. Until its first write, it can be converted without a noticeable pause.
+  void prepare_write(uint16_t rules) try {
+    use_rules(rules);
+    if (lacks_checksums() && or_fail(of_.failure_, [this] { return of_.opened_->is_unused(); }))
+      convert({});
+  } catch (const error&) {
+    if (of_.failure_) // Otherwise the replica converts the file later.
+      throw;
+  }
+
+  /// Keeps the mark. Destroys `read` before it closes the old file.
+  void replace_file(std::function<std::string()> read) {
+    auto& old = of_.checked_open();
+    if (!old.empty_wal())
+      throw error{"the WAL cannot be emptied, because another program reads the database, or the disk is full"};
+    auto directory = old.file().parent_path();
+    auto varies_order = old.varies_order();
+    next_file next{old.file()};
+    next.fill(std::exchange(read, nullptr), stored_mark(old.main()), allows_checksums_, of_.options_);
+    if (of_.failure_) // SQLite has ignored a fault of the old file.
+      throw error{of_.failure_->text};
+    of_.opened_.reset();
+    try {
+      next.replace_database();
+      of_.opened_ = std::make_unique<open_database>(directory, of_.options_, of_.failure_, varies_order);
+    } catch (const std::exception& why) {
+      recorder_of(of_.failure_)({why.what()});
+      throw;
+    }
+  }
+
+private:
+  bool lacks_checksums() const { return allows_checksums_ && !of_.checked_open().has_checksums(); }
+
+  database& of_;
+  bool allows_checksums_ = false;
+};
+
+database::database(database_options options)
+  : options_{std::move(options)}, checksum_format_{std::make_unique<checksum_format>(*this)} {
   // SQLite's statistics make each allocation of all threads take one lock, but a host needs them for its limit on the heap.
   if (is_own_process) {
     [[maybe_unused]] static const auto code = sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); // No effect once SQLite is in use.
@@ -458,13 +550,17 @@ void database::describe(status_entries& to) const {
 
 std::string database::open(const fs::path& directory) {
   return or_fail(failure_, [&] {
+    checkpoints::evict_unproven(fs::absolute(directory) / file_name);
     opened_ = std::make_unique<open_database>(directory, options_, failure_, simulator_hooks::varies_order);
     return opened_->checked_mark();
   });
 }
 
-void database::open_reader(const fs::path& directory, std::chrono::milliseconds waited) {
+void database::open_reader(const fs::path& directory, std::chrono::milliseconds waited) try {
   opened_ = std::make_unique<open_database>(directory, options_, failure_, simulator_hooks::varies_order, waited);
+} catch (const native_error&) {
+  if (!failure_) // The replica asks for a failure only after the query.
+    throw;
 }
 
 void database::commit(std::string_view mark) {
@@ -477,7 +573,7 @@ bool database::wants_commit() const {
 
 std::optional<storage_failure> database::failure() const {
   if (opened_ && opened_->is_reader()) // It has no changes to lose.
-    return failure_ && failure_->is_damage ? failure_ : std::nullopt;
+    return failure_ && (failure_->is_damage || failure_->is_unreadable) ? failure_ : std::nullopt;
   if (!failure_ && opened_ && !opened_->main().is_in_transaction())
     failure_ = {"SQLite has undone the open transaction"};
   return failure_;
@@ -485,6 +581,10 @@ std::optional<storage_failure> database::failure() const {
 
 storage_engine database::engine() const {
   return {"SQLite", static_cast<uint32_t>(sqlite3_libversion_number())};
+}
+
+storage_format* database::synod_file_format() {
+  return checksum_format_.get();
 }
 
 std::vector<registered_function> database::registered_functions() const {
@@ -501,6 +601,8 @@ std::vector<registered_function> database::registered_functions() const {
 }
 
 void database::enclose(step& at, bool is_write, const std::function<void()>& command) {
+  if (is_write)
+    checksum_format_->prepare_write(at.rules);
   checked_open().enclose(at, is_write, command);
 }
 
@@ -514,20 +616,14 @@ void database::snapshot(const std::function<void(std::string_view)>& write) cons
 
 std::unique_ptr<snapshot_source> database::begin_snapshot() {
   return or_fail(failure_, [this] {
-    return export_file(checked_open().file(),
-                       [this, token = checked_open().export_token()](auto& error) { failure_ = failure_of(error); });
+    return export_file(checked_open().file(), [this, token = checked_open().export_token()](storage_failure found) {
+      recorder_of(failure_)(std::move(found));
+    });
   });
 }
 
 void database::restore(const std::function<std::string()>& read) {
-  or_fail(failure_, [&] {
-    auto file = checked_open().file();
-    auto varies_order = opened_->varies_order();
-    opened_->commit({}); // Synod's table comes first in the schema of each replica.
-    opened_.reset();
-    load_dump(file, options_, read);
-    opened_ = std::make_unique<open_database>(file.parent_path(), options_, failure_, varies_order);
-  });
+  or_fail(failure_, [&] { checksum_format_->replace_file(read); });
 }
 
 } // namespace synod::sqlite

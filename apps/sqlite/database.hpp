@@ -94,6 +94,7 @@ public:
   bool wants_commit() const;
   std::optional<storage_failure> failure() const;
   storage_engine engine() const;
+  storage_format* synod_file_format();
   std::vector<registered_function> registered_functions() const;
   void enclose(step& at, bool is_write, const std::function<void()>& command);
   void snapshot(const std::function<void(std::string_view)>& write) const;
@@ -103,6 +104,7 @@ public:
 
 private:
   class open_database;
+  class checksum_format;
 
   /// `on_row` may be empty, and returns whether it wants a further row.
   int64_t run_statement(std::string_view sql, internal::row_view values,
@@ -112,6 +114,7 @@ private:
   database_options options_;
   mutable std::optional<storage_failure> failure_;
   std::unique_ptr<open_database> opened_;
+  std::unique_ptr<checksum_format> checksum_format_;
 };
 
 } // namespace synod::sqlite

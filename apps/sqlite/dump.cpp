@@ -1,7 +1,6 @@
 #include "synod/apps/sqlite/dump.hpp"
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
-#include "synod/apps/sqlite/file_system.hpp"
 #include "synod/apps/sqlite/statistics.hpp"
 #include "synod/apps/sqlite/tables.hpp"
 
@@ -141,8 +140,10 @@ private:
 
 class export_source final : public snapshot_source {
 public:
-  export_source(const std::filesystem::path& file, std::function<void(const native_error&)> on_error)
-    : on_error_{std::move(on_error)}, connection_{file, SQLITE_OPEN_READONLY} {
+  export_source(const std::filesystem::path& file, file_system::fault_handler on_failure)
+    : on_failure_{std::move(on_failure)},
+      files_{file.parent_path(), on_failure_},
+      connection_{file, SQLITE_OPEN_READONLY, files_.name()} {
     XXH3_64bits_reset(hash_.get());
     ignore_missing_collations(connection_);
     connection_.execute("BEGIN");
@@ -154,13 +155,14 @@ public:
     XXH3_64bits_update(hash_.get(), bytes.data(), bytes.size());
     return bytes.empty() ? output{end{}} : output{bytes};
   } catch (const native_error& error) {
-    on_error_(error);
+    on_failure_(error.as_failure());
     throw;
   }
   uint64_t digest() const override { return XXH3_64bits_digest(hash_.get()); }
 
 private:
-  std::function<void(const native_error&)> on_error_;
+  file_system::fault_handler on_failure_;
+  file_system files_;
   connection connection_;
   std::optional<dump_reader> dump_;
   std::unique_ptr<XXH3_state_t, decltype(&XXH3_freeState)> hash_{XXH3_createState(), XXH3_freeState};
@@ -234,23 +236,24 @@ bool dump_reader::add_next() {
   return true;
 }
 
-std::unique_ptr<snapshot_source> export_file(const std::filesystem::path& file,
-                                             std::function<void(const native_error&)> on_error) {
-  return std::make_unique<export_source>(file, std::move(on_error));
+std::unique_ptr<snapshot_source> export_file(const std::filesystem::path& file, file_system::fault_handler on_failure) {
+  return std::make_unique<export_source>(file, std::move(on_failure));
 }
 
 void load_dump(const std::filesystem::path& file, const database_options& options, const std::function<std::string()>& read) {
   auto chunk = read();
   if (!starts_dump(chunk))
     throw decode_error{"the snapshot is not that of an SQLite database"};
-  file_system sorts_nearby{file.parent_path()};
-  const connection to{file, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, sorts_nearby.name()};
+  file_system files{file.parent_path()};
+  const connection to{file, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, files.name()};
+  files.committed_pages = to.number("PRAGMA page_count");
   add_functions(to, options);
   // The rows already have the effects of triggers and foreign keys.
   for (auto option : {SQLITE_DBCONFIG_DEFENSIVE, SQLITE_DBCONFIG_ENABLE_TRIGGER, SQLITE_DBCONFIG_ENABLE_FKEY})
     to.configure(option, false);
+  // Without secure_delete, a page that is freed again would stay a hole in the file, without a checksum.
   to.execute(fmt::format("PRAGMA cache_size = -{}; PRAGMA ignore_check_constraints = ON; PRAGMA journal_mode = OFF;"
-                         "PRAGMA synchronous = FULL; BEGIN",
+                         "PRAGMA secure_delete = ON; PRAGMA synchronous = FULL; BEGIN",
                          options.cache_bytes >> 10));
   dump_loader loader{to};
   loader.load(std::string_view{chunk}.substr(first_line.size()));

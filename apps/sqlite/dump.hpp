@@ -3,6 +3,7 @@
 
 #include "synod/actors/library/encoding.hpp"
 #include "synod/actors/role/machine/snapshot_source.hpp"
+#include "synod/apps/sqlite/file_system.hpp"
 #include "synod/apps/sqlite/options.hpp"
 #include "synod/apps/sqlite/schema.hpp"
 
@@ -42,9 +43,9 @@ bool starts_dump(std::string_view chunk);
 std::vector<schema_entry> dumped_entries(const connection& from);
 
 /// Returns a dump of the file's last commit. It has a connection of its own, so commands can continue. The WAL cannot be reused
-/// meanwhile, so it grows. Calls `on_error` before it throws a `native_error`.
+/// meanwhile, so it grows. Calls `on_failure` before it throws a `native_error`, and the first call has the cause.
 std::unique_ptr<snapshot_source>
-export_file(const std::filesystem::path& file, std::function<void(const native_error&)> on_error = [](auto&) {});
+export_file(const std::filesystem::path& file, file_system::fault_handler on_failure = [](auto) {});
 
 /// Fills a database from the chunks of a `dump_reader`, and syncs it. The file has no journal meanwhile, so the caller must
 /// discard it after an error or a crash. Throws `native_error`, `sql_error`, `decode_error`, or the exception of a user's

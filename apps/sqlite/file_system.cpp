@@ -1,5 +1,7 @@
 #include "synod/apps/sqlite/file_system.hpp"
 
+#include "synod/apps/sqlite/checked_file.hpp"
+
 #include <spdlog/fmt/fmt.h>
 
 #include <array>
@@ -11,11 +13,53 @@ namespace synod::sqlite {
 struct file_system::open_file : sqlite3_io_methods {
   const sqlite3_io_methods* base;
   file_system* owner;
+  checked_file* checked;                // owned; null for a temporary file or a journal
   std::array<char, 520> temporary_path; // SQLite needs it until the file is closed, and with two final zeros.
+
+  static const open_file& of(sqlite3_file* file) { return static_cast<const open_file&>(*file->pMethods); }
+
+  static int close(sqlite3_file* file) {
+    delete of(file).checked;
+    return of(file).base->xClose(file);
+  }
+
+  static int read(sqlite3_file* file, void* bytes, int size, sqlite3_int64 offset) {
+    auto& self = of(file);
+    self.owner->on_read();
+    auto code = self.checked ? self.checked->read(static_cast<uint8_t*>(bytes), size, offset) //
+                             : self.base->xRead(file, bytes, size, offset);
+    return code == SQLITE_IOERR_CORRUPTFS ? SQLITE_IOERR_READ : code; // SQLite would report EIO as a damaged database.
+  }
+
+  static int write(sqlite3_file* file, const void* bytes, int size, sqlite3_int64 offset) try {
+    auto& self = of(file);
+    auto code = self.checked ? self.checked->write(static_cast<const uint8_t*>(bytes), size, offset)
+                             : self.base->xWrite(file, bytes, size, offset);
+    ++self.owner->writes_;
+    self.owner->has_failed_write |= code != SQLITE_OK;
+    return code;
+  } catch (const std::bad_alloc&) {
+    return SQLITE_IOERR_NOMEM;
+  }
+
+  int check(sqlite3_file* file, const char* path, bool is_wal) {
+    checked = new checked_file{*owner, *base, file, path, is_wal};
+    xSync = [](sqlite3_file* self, int flags) { return of(self).checked->sync(flags); };
+    xTruncate = [](sqlite3_file* self, sqlite3_int64 size) { return of(self).checked->truncate(size); };
+    xShmMap = [](sqlite3_file* self, int region, int size, int extends, volatile void** index) {
+      return of(self).checked->map_index(region, size, extends, index);
+    };
+    iVersion = 2; // A later one would allow reads through mmap.
+    return checked->open();
+  }
 };
 
-file_system::file_system(std::filesystem::path directory)
-  : sqlite3_vfs{}, directory_{std::move(directory)}, name_{fmt::format("synod-{}", fmt::ptr(this))} {
+file_system::file_system(std::filesystem::path directory, fault_handler on_fault, bool is_writer)
+  : sqlite3_vfs{},
+    directory_{std::move(directory)},
+    name_{fmt::format("synod-{}", fmt::ptr(this))},
+    on_fault_{std::move(on_fault)},
+    is_writer_{is_writer} {
   if (!base_)
     throw std::bad_alloc{};
   static_cast<sqlite3_vfs&>(*this) = *base_;
@@ -30,6 +74,7 @@ file_system::~file_system() {
   sqlite3_vfs_unregister(this);
 }
 
+// SQLite closes a file with `pMethods` even after an error.
 int file_system::open(sqlite3_vfs* self, const char* path, sqlite3_file* file, int flags, int* granted) try {
   auto& owner = static_cast<file_system&>(*self);
   auto& added = *new (reinterpret_cast<char*>(file) + owner.base_->szOsFile) open_file{};
@@ -46,25 +91,13 @@ int file_system::open(sqlite3_vfs* self, const char* path, sqlite3_file* file, i
   static_cast<sqlite3_io_methods&>(added) = *file->pMethods;
   added.base = std::exchange(file->pMethods, &added);
   added.owner = &owner;
-  added.xRead = read;
-  added.xWrite = write;
-  return code;
+  added.xClose = open_file::close;
+  added.xRead = open_file::read;
+  added.xWrite = open_file::write;
+  auto is_wal = (flags & SQLITE_OPEN_WAL) != 0;
+  return code == SQLITE_OK && (is_wal || (flags & SQLITE_OPEN_MAIN_DB) != 0) ? added.check(file, path, is_wal) : code;
 } catch (const std::bad_alloc&) {
   return SQLITE_NOMEM;
-}
-
-int file_system::read(sqlite3_file* file, void* bytes, int size, sqlite3_int64 offset) {
-  auto& added = static_cast<const open_file&>(*file->pMethods);
-  added.owner->on_read();
-  return added.base->xRead(file, bytes, size, offset);
-}
-
-int file_system::write(sqlite3_file* file, const void* bytes, int size, sqlite3_int64 offset) {
-  auto& added = static_cast<const open_file&>(*file->pMethods);
-  auto code = added.base->xWrite(file, bytes, size, offset);
-  ++added.owner->writes_;
-  added.owner->has_failed_write |= code != SQLITE_OK;
-  return code;
 }
 
 int file_system::current_time(sqlite3_vfs* self, sqlite3_int64* julian_ms) {

@@ -35,10 +35,4 @@ void read_backup(const std::filesystem::path& file, std::unique_ptr<state_machin
     throw_if(loaded.error());
 }
 
-void rename_durably(const std::filesystem::path& from, const std::filesystem::path& to) {
-  local_disk files;
-  throw_if(files.rename(from, to));
-  throw_if(files.sync_directory(absolute(to).parent_path()));
-}
-
 } // namespace synod

@@ -15,7 +15,4 @@ void write_backup(const std::filesystem::path& file, std::unique_ptr<state_machi
 /// types. Blocks, and throws `error`.
 void read_backup(const std::filesystem::path& file, std::unique_ptr<state_machine> into, const progress& on_progress = {});
 
-/// Renames a file, and syncs its new directory. Blocks, and throws `error`.
-void rename_durably(const std::filesystem::path& from, const std::filesystem::path& to);
-
 } // namespace synod

@@ -1,4 +1,4 @@
-// Lets a database check its own files against the replica's commits.
+// The operations on files that a database needs in addition to those of its engine.
 #pragma once
 
 #include <cstdint>
@@ -7,10 +7,18 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace synod {
 
 class disk;
+
+namespace simulator_hooks {
+
+/// Returns the simulated disk on which a file of a database lies, or null. The functions of this header then use that disk.
+inline constinit std::shared_ptr<disk> (*disk_of)(const std::filesystem::path& path) = nullptr;
+
+} // namespace simulator_hooks
 
 /// The place of a commit in the log.
 struct commit_position {
@@ -25,7 +33,6 @@ std::optional<commit_position> position_of_mark(std::string_view mark);
 class record_file {
 public:
   explicit record_file(std::filesystem::path path);
-  ~record_file();
 
   /// Returns the content, or `nullopt` if the file does not exist. Throws `decode_error` if both copies are damaged.
   std::optional<std::string> read() const;
@@ -34,7 +41,16 @@ public:
 
 private:
   std::filesystem::path path_;
-  std::unique_ptr<disk> files_;
+  std::shared_ptr<disk> files_;
 };
+
+// These functions block, and throw `error`.
+
+/// Syncs a file if it exists, and drops it from the page cache. This releases the locks that the process has on it.
+void evict_from_cache(const std::filesystem::path& path);
+/// Renames a file, and syncs its new directory.
+void rename_durably(const std::filesystem::path& from, const std::filesystem::path& to);
+/// Removes those of the named files that exist, and syncs the directory.
+void remove_durably(const std::filesystem::path& directory, const std::vector<std::string>& names);
 
 } // namespace synod

@@ -4,6 +4,7 @@
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/machine/machine_attempt.hpp"
 #include "synod/actors/role/machine/machine_handle.hpp"
+#include "synod/actors/role/storage_format.hpp"
 #include "synod/apps/simulation/checks/history.hpp"
 #include "synod/apps/sqlite/database.hpp"
 #include "temporary_directory.hpp"
@@ -176,6 +177,7 @@ public:
     storage().close();
     std::filesystem::remove(file());
     storage().open(directory.path());
+    storage().file_format()->use_rules(at.rules);
     machine_->restore([&, next = size_t{0}]() mutable { return next < all.size() ? all[next++] : ""; }, at.version);
     commit();
   }

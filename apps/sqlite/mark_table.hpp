@@ -1,0 +1,15 @@
+// Synod's own table, which has the mark of the last commit.
+#pragma once
+
+#include "synod/apps/sqlite/connection.hpp"
+
+namespace synod::sqlite {
+
+/// Returns the mark, or an empty string if there is none.
+std::string stored_mark(const connection& in);
+/// Replaces the mark, and creates the table if necessary. Always changes pages. Requires an open transaction.
+void store_mark(const connection& in, std::string_view mark);
+/// Returns whether the schema has any entry other than that table.
+bool has_user_schema(const connection& in);
+
+} // namespace synod::sqlite
