@@ -137,6 +137,8 @@ void replica::do_possible_work() {
   serve_subscribers();
   step_after_commands();
   continue_snapshots();
+  if (runner_.is_paused() && requests_.bytes() >= options_.waiting_limit_bytes)
+    send_requests(); // A task that the steps above have started is a reason to fill the window.
   send_replies();
   send_local_proof();
   schedule_expiry();
