@@ -420,6 +420,7 @@ void replica::on_peer(const peer& change) {
       stamps_.on_peer(change.node, change.newest, change.engine);
     replicas_.renew(*other);
     comparison_.on_peer(change.node);
+    snapshots_.on_peer(change.node);
     failures_.on_peer(change);
     snapshots_.report_digest();
     auto* to = follow_proposer() ? nullptr : leader_.proposer(replicas_);
@@ -513,9 +514,9 @@ std::unique_ptr<worker> replica::make_worker(std::function<void()> on_entered) {
 
 void replica::use_readers(unsigned threads) {
   auto& parallel = reads_.parallel();
-  auto on_damage = [this](const std::string& text) { return snapshots_.record_damage(text), true; };
+  auto on_failure = [this](const storage_failure& found) { return snapshots_.record_failure(found), true; };
   for (unsigned i = 0; i < threads; ++i)
-    parallel.add_thread(std::bind_front(&replica::make_worker, this), on_damage);
+    parallel.add_thread(std::bind_front(&replica::make_worker, this), on_failure);
   parallel.on_finished = [this] { yield(); };
   execution_->on_abandon = [&parallel] { parallel.abandon(); };
   snapshots_.commit_for(parallel);
@@ -530,15 +531,15 @@ void replica::use_worker() {
   };
   // A bug of the database could report damage for one write on all replicas. They would then all discard their databases. A lone
   // replica has no second opinion.
-  auto on_damage = [this](const std::string& text) {
+  auto on_failure = [this](const storage_failure& found) {
     auto& tracker = runner_.tracker();
-    auto is_certain =
-      !tracker.running() || !tracker.may_fail() || execution_->members().for_slot(slot_out()).replicas().size() == 1;
+    auto is_certain = !found.is_damage || !tracker.running() || !tracker.may_fail()
+                      || execution_->members().for_slot(slot_out()).replicas().size() == 1;
     if (is_certain)
-      snapshots_.record_damage(text);
+      snapshots_.record_failure(found);
     return is_certain;
   };
-  runner_.use_worker(make_worker(on_entered), on_damage);
+  runner_.use_worker(make_worker(on_entered), on_failure);
   if (auto threads = execution_->state().machine.traits().reader_threads; threads > 0 && snapshots_.background().has_storage())
     use_readers(threads);
   if (snapshots_.background().has_storage()) // Reads need no leader, so cluster time may be unknown.

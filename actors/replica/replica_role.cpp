@@ -89,8 +89,6 @@ void verify_snapshots(const stored_context& stored) {
   auto has_database = std::ranges::contains(*names, state_directory::name);
   if (has_database && std::ranges::contains(*names, state_directory::damage_file))
     stored.report({"replica", "the database is damaged; the next start fetches the state of another replica", true});
-  else if (has_database)
-    stored.report({"replica", "the database in the directory 'state' was not checked; synod-ctl compare-states reads all of it"});
   if (auto comparison = read_comparison(stored.files, directory); !comparison)
     stored.report({"replica", text_of(comparison.error()), true});
   else if (comparison->is_quarantined()

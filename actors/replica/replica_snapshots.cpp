@@ -22,6 +22,7 @@ replica_snapshots::replica_snapshots(replica_actor::base& actor, environment& ho
             parts.performed,
             {settings.files.origin, settings.fresh_state, settings.is_alone,
              background_.has_storage() ? std::optional{database_} : std::nullopt}},
+    conversion_{host, settings.node, settings.files.directory, settings.files.reserve_bytes},
     start_problems_{std::move(stored.problems)} {}
 
 void replica_snapshots::start() {
@@ -37,7 +38,13 @@ void replica_snapshots::stop(bool is_clean) {
 }
 
 void replica_snapshots::on_tick() {
+  auto now = clock().now();
   loader_.on_tick();
+  if (!receiver_.in_progress() && receiver_.prepared_bytes() == 0 && loader_.retry_if_due(now))
+    continue_loading(state_loader::outcome::continues);
+  auto is_serving =
+    parts_.performed.has_state() && !receiver_.wanted() && !receiver_.catching_up() && !parts_.comparison.is_quarantined();
+  conversion_.on_tick(background_.latest_commit(), is_serving, now);
   parts_.comparisons_due.set_snapshot_bytes(taker_.state_bytes());
 }
 
@@ -184,11 +191,28 @@ void replica_snapshots::send_snapshot_chunks(const caf::strong_actor_ptr& to) {
     });
 }
 
+/// Returns `nullopt` if no snapshot may replace the state now. An unreadable database may be intact, and log truncation may have
+/// counted on it. The snapshot of a lagging replica would then lose slots.
+std::optional<slot_number> replica_snapshots::min_fetched_slot_out() {
+  constexpr unsigned min_failed_reads = 3; // A short outage needs no copy.
+  if (loader_.failed_reads() == 0)
+    return 1;
+  auto decided_below = parts_.catching_up.decided_below();
+  if (loader_.failed_reads() < min_failed_reads || !parts_.leader.is_alive(clock().now()) || decided_below == 1)
+    return std::nullopt;
+  if (std::exchange(unreadable_ballot_, parts_.leader.adopted())
+      != parts_.leader.adopted()) // No export could meet a rising limit.
+    unreadable_below_ = decided_below;
+  return unreadable_below_;
+}
+
 void replica_snapshots::fetch() {
-  if (loader_.is_loading() || is_install_due_)
+  auto min_slot_out = min_fetched_slot_out();
+  if (loader_.is_loading() || is_install_due_ || !min_slot_out)
     return;
-  if (auto [source, ask_snapshot] = catch_up_.next_request(
-        parts_.catching_up, parts_.catching_up.reachable(parts_.replicas.nodes()), parts_.leader.node(), clock().now());
+  if (auto [source, ask_snapshot] =
+        catch_up_.next_request(parts_.catching_up, parts_.catching_up.reachable(parts_.replicas.nodes()), parts_.leader.node(),
+                               *min_slot_out, clock().now());
       ask_snapshot)
     actor_.send(parts_.replicas.handle_of(source), ask_snapshot);
   if (auto work = receiver_.next_write())
@@ -224,6 +248,21 @@ void replica_snapshots::on_received(const caf::error& failure) {
 void replica_snapshots::resume_install() {
   if (is_install_due_)
     install_snapshot();
+  else if (conversion_.stage() == conversion_turns::stage::WANTED)
+    convert_if_due();
+}
+
+/// Waits for the end of snapshots too, because loading would remove an export that a backup or a replica still reads.
+void replica_snapshots::convert_if_due() {
+  auto now = clock().now();
+  auto is_idle = parts_.performed.has_whole_slots() && !receiver_.wanted() && !parts_.running.is_paused() && !files_.taking()
+                 && !files_.latest() && !background_.has_source();
+  if (!is_idle || !conversion_.is_due(parts_.performed.members().latest().replicas(), now))
+    return;
+  conversion_.on_started(now);
+  loader_.convert(background_.prepare_commit(), background_.latest_commit().directory_bytes, now);
+  background_.on_loaded({});
+  continue_loading(state_loader::outcome::continues);
 }
 
 /// Replaces the state by the fetched snapshot, unless that has become useless.
@@ -253,7 +292,7 @@ void replica_snapshots::continue_loading(state_loader::outcome step) {
     return on_loaded();
   if (step == state_loader::outcome::continues) {
     owner_.on_unloaded();
-    submit(loader_.next_job(), [this](auto& failure) { continue_loading(loader_.on_job_done(failure)); });
+    submit(loader_.next_job(), [this](auto& failure) { continue_loading(loader_.on_job_done(failure, clock().now())); });
   } else if (step == state_loader::outcome::fatal) {
     return host_.fatal("replica: " + text_of(loader_.failure()) + "; the next start tries again");
   } else if (step == state_loader::outcome::needs_snapshot) {
@@ -272,6 +311,8 @@ void replica_snapshots::on_loaded() {
   if (started_.pending())
     started_.deliver(caf::ok_atom_v);
   background_.on_loaded(loader_.commit());
+  if (auto problem = loader_.take_conversion())
+    conversion_.on_finished(std::move(*problem), now);
   if (!files_.latest() && slot_out() == 1) // An operator ends a quarantine by removing the snapshots and the database.
     parts_.comparison.forget_state();
   else
@@ -304,6 +345,7 @@ void replica_snapshots::start_comparison(comparison_schedule::mark mark, time_po
 
 void replica_snapshots::on_state_digest(schema::StateDigest::Reader report) {
   parts_.comparison.on_report(report);
+  conversion_.on_report(report, clock().now());
   judge_state();
 }
 
@@ -316,7 +358,7 @@ void replica_snapshots::judge_state() {
 }
 
 void replica_snapshots::report_digest() {
-  auto report = parts_.comparison.take_report(clock().now());
+  auto report = parts_.comparison.take_report(clock().now(), conversion_.stage(), conversion_.needs_reports());
   if (!report)
     return;
   for (auto& to : parts_.replicas)

@@ -4,6 +4,7 @@
 #include "synod/actors/replica/active_leader.hpp"
 #include "synod/actors/replica/comparison/comparison_service.hpp"
 #include "synod/actors/replica/proposer.hpp"
+#include "synod/actors/replica/snapshots/file_conversion.hpp"
 #include "synod/actors/replica/snapshots/snapshot_sender.hpp"
 #include "synod/actors/replica/snapshots/snapshot_taker.hpp"
 #include "synod/actors/replica/snapshots/state_loader.hpp"
@@ -21,6 +22,7 @@ namespace synod {
 ///     snapshot_catch_up  decides whether this replica needs the snapshot of another one
 ///     snapshot_receiver  downloads and verifies that snapshot
 ///     state_loader       replaces the state by a file
+///     file_conversion    decides when the loader gives a database a new file format
 ///
 /// Bounds: those of the classes of snapshots/.
 class replica_snapshots {
@@ -68,6 +70,8 @@ public:
   /// Drops all handles. A clean stop commits a state on disk.
   void stop(bool is_clean);
   void on_tick();
+  /// Call it when another replica connects or disconnects.
+  void on_peer(node_id replica) { conversion_.on_peer(replica); }
 
   const snapshot_store& files() const { return files_; }
   const snapshot_taker& taker() const { return taker_; }
@@ -77,6 +81,7 @@ public:
   const snapshot_catch_up& catching_up() const { return catch_up_; }
   uint64_t submitted_jobs() const { return submitted_jobs_; }
   const state_loader& loader() const { return loader_; }
+  const file_conversion& conversion() const { return conversion_; }
   /// Returns whether the next batch must wait for a snapshot.
   bool delays_batches() const;
 
@@ -110,14 +115,14 @@ public:
   /// Requests further chunks and writes the received ones, if the replica can catch up only with a snapshot.
   void fetch();
   void on_snapshot_chunk(const message<schema::SnapshotChunk>& chunk);
-  /// Loads a fetched snapshot that has waited for a paused task of the state machine.
+  /// Loads a fetched snapshot, or starts a conversion, if that has waited for a paused task of the state machine.
   void resume_install();
   /// Answers the starting node when the state is loaded, or fails with the reason.
   caf::result<caf::ok_atom> on_await_start();
   /// See `background_tasks::commit_for`.
   void commit_for(background_tasks::readers& waiting) { background_.commit_for(waiting); }
-  /// See `state_directory::record_damage`.
-  void record_damage(const std::string& text) { database_.record_damage(text); }
+  /// See `state_directory::record_failure`.
+  void record_failure(const storage_failure& found) { database_.record_failure(found); }
 
   // -- comparing states
 
@@ -139,7 +144,9 @@ private:
   message<schema::SnapshotChunk> chunk_after_read(const caf::strong_actor_ptr& from, const caf::error& failure);
   void send_snapshot_chunks(const caf::strong_actor_ptr& to);
   void on_received(const caf::error& failure);
+  std::optional<slot_number> min_fetched_slot_out();
   void install_snapshot();
+  void convert_if_due();
   void continue_loading(state_loader::outcome step);
   void on_loaded();
   void judge_state();
@@ -159,11 +166,14 @@ private:
   snapshot_receiver receiver_;
   snapshot_catch_up catch_up_;
   state_loader loader_;
+  file_conversion conversion_;
   std::vector<std::string> start_problems_;           // of the snapshot files, until `start`
   caf::typed_response_promise<caf::ok_atom> started_; // the node waits for the first load
   uint64_t submitted_jobs_ = 0;
-  slot_number last_hole_ = 0;   // 0 once a snapshot is requested
-  bool is_install_due_ = false; // a fetched snapshot waits for a paused task
+  slot_number last_hole_ = 0;               // 0 once a snapshot is requested
+  slot_number unreadable_below_ = 1;        // an unreadable database has no later slots
+  std::optional<ballot> unreadable_ballot_; // of the leader that has reported this
+  bool is_install_due_ = false;             // a fetched snapshot waits for a paused task
 };
 
 } // namespace synod

@@ -82,6 +82,8 @@ message<schema::RoleStatus> replica::status() const {
   snapshots_.taker().describe(all);
   snapshots_.catching_up().describe(all);
   snapshots_.loader().describe(all);
+  if (snapshots_.background().has_storage())
+    snapshots_.conversion().describe(all);
   builder<schema::RoleStatus> built{2 * status_bytes};
   auto facts = built->initReplica();
   facts.setSlotOut(slot_out());

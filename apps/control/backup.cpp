@@ -183,7 +183,7 @@ caf::expected<written_backup> write_backup(const cluster& file, const std::strin
   if (from.empty() && !only.empty() && !file.find(only))
     return invalid_input("unknown node '" + only + "'");
   if (from.empty())
-    return runtime_failure((only.empty() ? "no node with a replica is reachable"
+    return runtime_failure((only.empty() ? "no reachable node has a replica that is neither loading nor quarantined"
                                          : "node " + only + " is unreachable, or its replica is missing, loading or quarantined")
                            + connection_problems(written.reports));
   if (different_clusters(from))

@@ -97,13 +97,15 @@ bool comparison_service::judge() {
   return true;
 }
 
-std::optional<comparison_service::due_report> comparison_service::take_report(time_point now) {
-  if ((!has_digest() && is_stored_ && !failures_.has_failures()) || now < next_report_)
+std::optional<comparison_service::due_report>
+comparison_service::take_report(time_point now, schema::StateDigest::Conversion conversion, bool is_needed) {
+  if ((!is_needed && !has_digest() && is_stored_ && !failures_.has_failures()) || now < next_report_)
     return std::nullopt;
   next_report_ = now + report_interval;
   auto digest = digests_.report(own_node_);
   builder<schema::StateDigest> report;
   report.setRoot(*digest);
+  report.getRoot<schema::StateDigest>().setConversion(conversion);
   if (execution_.has_state())
     failures_.write(report.getRoot<schema::StateDigest>().initFailedWrites());
   if (std::exchange(is_stored_, true))

@@ -54,8 +54,9 @@ public:
   /// Call after each new digest or report. Returns true if the replica enters the quarantine.
   bool judge();
 
-  /// Returns the report, or `nullopt` if none is due. Call periodically, and after each change.
-  std::optional<due_report> take_report(time_point now);
+  /// Returns the report, or `nullopt` if none is due. Call periodically, and after each change. The report also
+  /// carries the stage of `conversion_turns`, for which it may be needed without a digest.
+  std::optional<due_report> take_report(time_point now, schema::StateDigest::Conversion conversion = {}, bool is_needed = false);
   void on_store_failed() { is_stored_ = false; }
 
   void describe(status_entries& to, schema::ReplicaFacts::Comparison::Builder facts, std::optional<slot_number> snapshot) const;

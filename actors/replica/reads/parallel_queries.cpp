@@ -47,7 +47,7 @@ struct parallel_queries::call final : machine_attempt {
 };
 
 void parallel_queries::add_thread(const std::function<std::unique_ptr<worker>(std::function<void()>)>& make_worker,
-                                  std::function<bool(const std::string&)> on_damage) {
+                                  machine_tasks::failure_handler on_failure) {
   auto& added = threads_.emplace_back();
   auto on_entered = [this, &added] {
     if (!added.tasks.is_in_blocking_call()) // The query was abandoned.
@@ -56,7 +56,7 @@ void parallel_queries::add_thread(const std::function<std::unique_ptr<worker>(st
     added.tasks.resume();
     finish_if_done(added);
   };
-  added.tasks.use_worker(make_worker(on_entered), std::move(on_damage));
+  added.tasks.use_worker(make_worker(on_entered), std::move(on_failure));
 }
 
 void parallel_queries::add(pending_read read, time_point now) {

@@ -37,9 +37,9 @@ public:
   explicit parallel_queries(other_parts parts) : parts_{parts} {}
 
   /// Adds a thread. `make_worker` gets the function that the replica must call after the worker's notification. See
-  /// `machine_tasks` for `on_damage`.
+  /// `machine_tasks` for `on_failure`.
   void add_thread(const std::function<std::unique_ptr<worker>(std::function<void()>)>& make_worker,
-                  std::function<bool(const std::string&)> on_damage);
+                  machine_tasks::failure_handler on_failure);
   /// Called when the outbox has an answer, or held reads can continue.
   std::function<void()> on_finished;
 

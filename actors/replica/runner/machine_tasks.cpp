@@ -6,9 +6,9 @@
 
 namespace synod {
 
-void machine_tasks::use_worker(std::unique_ptr<worker> thread, std::function<bool(const std::string&)> on_damage) {
+void machine_tasks::use_worker(std::unique_ptr<worker> thread, failure_handler on_failure) {
   worker_ = std::move(thread);
-  on_damage_ = std::move(on_damage);
+  on_failure_ = std::move(on_failure);
 }
 
 void machine_tasks::start(kind what, std::function<void()> task) {
@@ -52,16 +52,18 @@ void machine_tasks::call(const std::function<void()>& blocking, const machine_st
     thrown = std::current_exception();
   }
   auto failure = storage ? storage->failure() : std::nullopt;
-  auto is_replaced = failure && failure->is_damage && on_damage_(failure->text);
+  auto is_recorded = failure && on_failure_(*failure);
   worker_->enter();
   if (is_abandoned_)
     throw fiber::abandoned{};
   if (failure && failure->is_damage)
     throw storage_error{"the database is damaged: " + failure->text + "; the next start fetches the state of another replica"
-                          + (is_replaced ? "" : ", unless all have this error"),
+                          + (is_recorded ? "" : ", unless all have this error"),
                         true};
   if (failure)
-    throw storage_error{"the database has failed: " + failure->text + "; the next start continues from its last commit"};
+    throw storage_error{
+      "the database has failed: " + failure->text + "; the next start continues from its last commit"
+      + (failure->is_unreadable ? ", or fetches the state of another replica if the file stays unreadable" : "")};
   if (thrown)
     std::rethrow_exception(thrown);
 }

@@ -30,11 +30,12 @@ public:
     background, ///< any other call of a state machine that may block
   };
 
+  /// Runs in the worker, before a `storage_error`. It may block, and returns whether the next start will know of the failure.
+  using failure_handler = std::function<bool(const storage_failure&)>;
+
   ~machine_tasks() { abandon(); }
 
-  /// `on_damage` runs in the worker, before a `storage_error` about damaged data. It may block, and returns whether the next
-  /// start will replace the data.
-  void use_worker(std::unique_ptr<worker> thread, std::function<bool(const std::string& text)> on_damage);
+  void use_worker(std::unique_ptr<worker> thread, failure_handler on_failure);
   bool has_worker() const { return worker_ != nullptr; }
 
   /// Runs `task` until it returns or pauses, and passes its exceptions on. Requires that no task is paused.
@@ -62,7 +63,7 @@ public:
   void enter_for(const std::function<void()>& use) const;
 
 private:
-  std::function<bool(const std::string&)> on_damage_;
+  failure_handler on_failure_;
   std::unique_ptr<worker> worker_;
   fiber stack_;
   kind kind_ = kind::none;

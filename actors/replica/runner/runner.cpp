@@ -7,8 +7,8 @@ void runner::use_machine(const machine_handle& machine) {
   counted_work_ = machine.work();
 }
 
-void runner::use_worker(std::unique_ptr<worker> thread, std::function<bool(const std::string&)> on_damage) {
-  tasks_.use_worker(std::move(thread), std::move(on_damage));
+void runner::use_worker(std::unique_ptr<worker> thread, machine_tasks::failure_handler on_failure) {
+  tasks_.use_worker(std::move(thread), std::move(on_failure));
   if (machine_->traits().storage && clock_)
     write_attempt_.emplace(*clock_, *tracker_);
 }

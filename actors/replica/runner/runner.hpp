@@ -28,7 +28,7 @@ public:
   /// Call it before the first task, and before `use_worker`.
   void use_tracker(std::shared_ptr<operation_tracker> tracker) { tracker_ = std::move(tracker); }
   /// See `machine_tasks`.
-  void use_worker(std::unique_ptr<worker> thread, std::function<bool(const std::string&)> on_damage);
+  void use_worker(std::unique_ptr<worker> thread, machine_tasks::failure_handler on_failure);
 
   const machine_tasks& tasks() const { return tasks_; }
   const turn& present_turn() const { return turn_; }

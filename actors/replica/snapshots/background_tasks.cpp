@@ -117,7 +117,6 @@ bool background_tasks::start_next(time_point now) {
   return true;
 }
 
-/// Returns the retention points for a commit of the present state.
 retention_points background_tasks::prepare_commit() const {
   auto slot_out = execution_.slot_out();
   check_invariant(!execution_.is_in_batch(), "S2", "a commit would store a part of slot {}", slot_out);

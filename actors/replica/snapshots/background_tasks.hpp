@@ -53,6 +53,8 @@ public:
   const stored_commit& latest_commit() const { return commits_.latest(); }
   /// Call it with the commit of a loaded state, or with none when the state is dropped.
   void on_loaded(const stored_commit& commit) { commits_.on_committed(commit); }
+  /// Returns the retention points for a commit of the present state.
+  retention_points prepare_commit() const;
   /// See `commit_schedule` for these two functions.
   void performed(uint64_t bytes, uint64_t work) { commits_.performed(bytes, work); }
   void want_point(slot_number slot_out) { commits_.want_point(slot_out); }
@@ -66,6 +68,8 @@ public:
   std::unique_ptr<snapshot_source> begin_snapshot();
   /// Returns whether `next` of that source may be called.
   bool has_output() const;
+  /// Returns whether the state machine's own source still exists.
+  bool has_source() const { return has_source_; }
 
   // -- status
 
@@ -85,7 +89,6 @@ private:
   bool has_worker() const { return runner_.tasks().has_worker(); }
   bool has_uncommitted_slots() const { return has_storage_ && commits_.has_changes(execution_.slot_out()); }
   bool start_next(time_point now);
-  retention_points prepare_commit() const;
   stored_commit commit(const retention_points& points);
   void start_commit(time_point now);
   void start_step(time_point::duration waited);

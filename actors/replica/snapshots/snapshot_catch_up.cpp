@@ -6,12 +6,13 @@ namespace synod {
 
 std::pair<node_id, message<schema::AskSnapshot>> snapshot_catch_up::next_request(const catch_up& learning,
                                                                                  const node_set& replicas,
-                                                                                 std::optional<node_id> leading, time_point now) {
+                                                                                 std::optional<node_id> leading,
+                                                                                 slot_number min_slot_out, time_point now) {
   auto was_wanted = receiver_.wanted();
   if (!was_wanted && execution_.is_paused())
     return {}; // The client of the long command would lose its result.
   if (learning.needs_snapshot(execution_.slot_out()) && !comparison_.is_quarantined())
-    receiver_.want(execution_.highest_slot_out());
+    receiver_.want(std::max(execution_.highest_slot_out(), min_slot_out - 1));
   else if (receiver_.wanted())
     receiver_.give_up();
   auto* cause = !execution_.has_state()                 ? "it has no state"

@@ -28,9 +28,10 @@ public:
     : host_{host}, local_{local}, execution_{state}, comparison_{comparison}, receiver_{receiver} {}
 
   /// Returns a replica and the request for its next chunks. The request is null if none is due, or if the log suffices to catch
-  /// up.
+  /// up. A snapshot needs at least `min_slot_out`.
   std::pair<node_id, message<schema::AskSnapshot>> next_request(const catch_up& learning, const node_set& replicas,
-                                                                std::optional<node_id> leading, time_point now);
+                                                                std::optional<node_id> leading, slot_number min_slot_out,
+                                                                time_point now);
   void on_chunk(const message<schema::SnapshotChunk>& chunk);
   /// Call after a disk job of the receiver. Returns the next step, and logs a failure.
   snapshot_receiver::outcome on_job_done(const caf::error& failure, time_point now);

@@ -4,6 +4,7 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
+#include "synod/actors/role/storage_format.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -39,6 +40,24 @@ std::string recorded_damage(disk& files, const fs::path& path) {
   return text.empty() || (*file)->read(0, std::as_writable_bytes(std::span{text})) ? "see the log of the last run" : text;
 }
 
+/// Reads each file of a directory to its end, and returns the first error. Subdirectories fail to open, and are skipped.
+caf::error read_all_files(disk& files, const fs::path& directory, const progress& on_progress) {
+  auto names = files.list(directory);
+  if (!names)
+    return names.error();
+  std::vector<std::byte> buffer(1u << 20);
+  for (auto& name : *names) {
+    auto file = files.open(directory / name);
+    for (size_t offset = 0, size = file ? (*file)->size() : 0; offset < size; offset += buffer.size()) {
+      if (auto failure = (*file)->read(offset, std::span{buffer}.first(std::min(buffer.size(), size - offset))))
+        return failure;
+      if (on_progress)
+        on_progress(0, 0);
+    }
+  }
+  return caf::none;
+}
+
 } // namespace
 
 caf::expected<state_directory::outcome> state_directory::load(replicated_state& into, const replacement& file,
@@ -49,9 +68,7 @@ caf::expected<state_directory::outcome> state_directory::load(replicated_state& 
   auto has_directory = std::ranges::contains(*names, name);
   auto is_file_verified = file.is_verified;
   if (has_directory && !is_file_verified) {
-    auto found = std::ranges::contains(*names, damage_file)
-                   ? contents{.damage = path().string() + ": " + recorded_damage(*files_, directory_ / damage_file)}
-                   : inspect(into);
+    auto found = inspect_after(*names, into, file.replaces_damage, on_progress);
     if (!found)
       return found.error();
     if (!found->mark.empty() && found->described.slot_out >= file.slot_out) {
@@ -61,8 +78,8 @@ caf::expected<state_directory::outcome> state_directory::load(replicated_state& 
       return loaded ? commit_after_open(into, loaded->points) : runtime_failure(text_of(loaded.error()));
     }
     storage_of(into).close();
-    if (!found->damage.empty() && (file.slot_out == 0 || !file.replaces_damage))
-      return outcome{.damage = found->damage};
+    if (!found->damage.empty() && (file.slot_out == 0 || !file.replaces_damage || found->is_unreadable)) // S4
+      return outcome{.damage = found->damage, .is_unreadable = found->is_unreadable};
     if (file.slot_out == 0)
       return runtime_failure(path().string()
                              + ": has no commit of a replica; move this directory away, or put the right one back");
@@ -84,6 +101,8 @@ caf::expected<state_directory::outcome> state_directory::load(replicated_state& 
   if (failure)
     return failure;
   auto found = inspect(into);
+  if (found && !found->damage.empty())
+    return runtime_failure(found->damage);
   if (found && (found->mark.empty() || found->described.slot_out != into.slot_out))
     return runtime_failure(path().string() + ": the state machine's open does not return the mark of its last commit");
   return found ? commit_after_open(into, found->described.points) : found.error();
@@ -97,12 +116,29 @@ caf::error state_directory::open(replicated_state& into) const {
   return loaded ? caf::error{} : loaded.error();
 }
 
+/// Like `inspect`, but first heeds the failure that an earlier process has recorded among `names`. The database would open
+/// despite a bad block, and stop the node again at each read of that block.
+caf::expected<state_directory::contents> state_directory::inspect_after(const std::vector<std::string>& names,
+                                                                        replicated_state& state, bool has_other_copy,
+                                                                        const progress& on_progress) const {
+  if (std::ranges::contains(names, damage_file))
+    return contents{.damage = path().string() + ": " + recorded_damage(*files_, directory_ / damage_file)};
+  if (std::ranges::contains(names, unreadable_file)) {
+    if (auto failure = has_other_copy ? read_all_files(*files_, path(), on_progress) : caf::error{})
+      return contents{.damage = text_of(failure), .is_unreadable = true};
+    static_cast<void>(files_->remove(directory_ / unreadable_file)); // A leftover only makes the next start read again.
+  }
+  return inspect(state);
+}
+
 /// Opens the directory, and checks that it belongs to this cluster. Changes only the state machine of `state`.
 caf::expected<state_directory::contents> state_directory::inspect(replicated_state& state) const {
   std::string mark;
   if (auto problem = call_storage(state, path(), [&] { mark = storage_of(state).open(path()); })) {
     auto failure = storage_of(state).failure();
-    return failure && failure->is_damage ? caf::expected<contents>{contents{.damage = text_of(problem)}} : problem;
+    if (!failure || !(failure->is_damage || failure->is_unreadable))
+      return problem;
+    return contents{.damage = text_of(problem), .is_unreadable = !failure->is_damage};
   }
   if (mark.empty())
     return contents{};
@@ -124,10 +160,15 @@ caf::expected<state_directory::contents> state_directory::inspect(replicated_sta
 caf::expected<state_directory::outcome> state_directory::commit_after_open(replicated_state& state,
                                                                            const retention_points& points) const {
   outcome done;
-  auto problem = call_storage(state, path(), [&] { done.commit = commit(state, points); });
-  if (auto failure = storage_of(state).failure(); failure && failure->is_damage)
-    record_damage(failure->text);
+  auto problem = recorded(call_storage(state, path(), [&] { done.commit = commit(state, points); }), state);
   return problem ? caf::expected<outcome>{problem} : done;
+}
+
+/// Records the failure of the storage, if there is one, and returns `problem`.
+caf::error state_directory::recorded(caf::error problem, replicated_state& state) const {
+  if (auto failure = storage_of(state).failure())
+    record_failure(*failure);
+  return problem;
 }
 
 stored_commit state_directory::commit(replicated_state& state, const retention_points& points) const {
@@ -135,12 +176,34 @@ stored_commit state_directory::commit(replicated_state& state, const retention_p
     return {};
   auto mark = make_mark(state, {origin_, state.slot_out, points});
   const machine_call named{"commit", state.slot_out};
+  auto* format = storage_of(state).file_format();
+  if (format)
+    format->use_rules(state.version.rules);
   storage_of(state).commit(mark);
-  return {state.slot_out, points, std::move(mark), files_->used_bytes(path()), storage_of(state).wants_commit(), state.log_time};
+  return {.slot_out = state.slot_out,
+          .points = points,
+          .mark = std::move(mark),
+          .directory_bytes = files_->used_bytes(path()),
+          .has_left_work = storage_of(state).wants_commit(),
+          .log_time = state.log_time,
+          .is_outdated = format && format->is_outdated()};
 }
 
-void state_directory::record_damage(const std::string& text) const {
-  static_cast<void>(write_atomically(*files_, directory_ / damage_file, std::as_bytes(std::span{text})));
+caf::expected<std::string> state_directory::convert(replicated_state& state, const retention_points& points,
+                                                    const progress& on_progress) const {
+  auto& storage = storage_of(state);
+  auto failure = call_storage(state, path(), [&] { commit(state, points); });
+  auto problem = failure ? failure : call_storage(state, path(), [&] { storage.file_format()->convert(on_progress); });
+  if (storage.failure())
+    failure = recorded(problem, state);
+  storage.close();
+  return failure ? caf::expected<std::string>{failure} : problem ? text_of(problem) : "";
+}
+
+void state_directory::record_failure(const storage_failure& found) const {
+  if (found.is_damage || found.is_unreadable)
+    static_cast<void>(write_atomically(*files_, directory_ / (found.is_damage ? damage_file : unreadable_file),
+                                       std::as_bytes(std::span{found.text})));
 }
 
 /// Renames the directory first, because a crash would otherwise leave a part of a database. A start removes the renamed
@@ -155,7 +218,10 @@ caf::error state_directory::remove_directory(const std::vector<std::string>& nam
     if (!failure)
       failure = files_->remove(removed);
   }
-  return !failure && std::ranges::contains(names, damage_file) ? files_->remove(directory_ / damage_file) : failure;
+  for (auto* note : {damage_file, unreadable_file})
+    if (!failure && std::ranges::contains(names, note))
+      failure = files_->remove(directory_ / note);
+  return failure;
 }
 
 /// Creates the directory, with the state of the snapshot unless that is 0. Leaves the state machine closed.

@@ -11,7 +11,8 @@ namespace synod {
 /// - S2: commits happen only between batches, and never after a storage failure.
 /// - S3: the replica reports only commits that have returned in this process. A killed process may leave an unsynced commit
 ///   visible, so each start commits once.
-/// - S4: a directory is deleted only after a verified and synced snapshot file can replace it.
+/// - S4: a directory is deleted only after a verified and synced snapshot file can replace it. A failed read is no damage, so
+///   the file must then have all slots that the directory may have.
 ///
 /// A new database is built under a temporary name, so the directory always has a mark. A crash repeats the build from the same
 /// file.
@@ -22,6 +23,8 @@ public:
   static constexpr const char* name = "state";
   /// Exists while the directory is known to be damaged, and contains the reason.
   static constexpr const char* damage_file = "state-damaged";
+  /// Exists after a failed read, until a start has read all files of the directory.
+  static constexpr const char* unreadable_file = "state-unreadable";
 
   /// `directory` is that of the replica. `files` must outlive this object.
   state_directory(disk& files, std::filesystem::path directory, snapshot_origin origin)
@@ -37,6 +40,7 @@ public:
   struct outcome {
     stored_commit commit{}; ///< unset if the directory is damaged, or if a joining replica has none
     std::string damage{};
+    bool is_unreadable = false; ///< `damage` describes a failed read, so a later call may succeed
   };
   /// Loads the fresh state `into` from the directory, or from the file if that is newer. Without both, creates a database for a
   /// state that has members. `caf::sec::invalid_argument` means that the file is damaged.
@@ -46,8 +50,12 @@ public:
   caf::error open(replicated_state& into) const;
   /// Commits with these points, unless the storage has failed. The caller must check `machine_storage::failure` afterwards.
   stored_commit commit(replicated_state& state, const retention_points& points) const;
-  /// Makes the next start replace the directory. Ignores errors, because the database then reports its damage again.
-  void record_damage(const std::string& text) const;
+  /// Commits like `commit`, converts the files to the format of the rules in use, and closes them. Returns why they have kept
+  /// their format, or an empty text. An error means that the storage has failed.
+  caf::expected<std::string> convert(replicated_state& state, const retention_points& points, const progress& on_progress) const;
+  /// Makes the next start replace a damaged directory, or read all of an unreadable one. Ignores errors, because the database
+  /// then reports its failure again.
+  void record_failure(const storage_failure& found) const;
 
 private:
   /// The result of opening a directory.
@@ -55,10 +63,14 @@ private:
     std::string mark{}; // empty: there is none
     mark_description described{};
     std::string damage{};
+    bool is_unreadable = false;
   };
 
   std::filesystem::path path() const { return directory_ / name; }
   caf::expected<contents> inspect(replicated_state& state) const;
+  caf::expected<contents> inspect_after(const std::vector<std::string>& names, replicated_state& state, bool has_other_copy,
+                                        const progress& on_progress) const;
+  caf::error recorded(caf::error problem, replicated_state& state) const;
   caf::expected<outcome> commit_after_open(replicated_state& state, const retention_points& points) const;
   caf::error remove_directory(const std::vector<std::string>& names) const;
   caf::error build(replicated_state& into, slot_number snapshot, const progress& on_progress) const;

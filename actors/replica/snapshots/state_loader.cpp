@@ -26,8 +26,29 @@ void state_loader::install(const snapshot_info& fetched, time_point now) {
   drop_state(fetched, now);
 }
 
+void state_loader::convert(const retention_points& points, uint64_t directory_bytes, time_point now) {
+  check_invariant(execution_.has_whole_slots(), "S2", "a conversion would commit a part of slot {}", execution_.slot_out());
+  drop_state({.slot_out = execution_.slot_out(), .bytes = directory_bytes}, now);
+  job_->converts = points;
+  log_progress_ = log_progress(host_, "replica: converting its database");
+}
+
+bool state_loader::retry_if_due(time_point now) {
+  if (failed_reads_ == 0 || is_loading() || !next_read_.due(now))
+    return false;
+  drop_state({}, now);
+  return true;
+}
+
+void state_loader::job::on_progress(uint64_t bytes) {
+  loaded_bytes = bytes;
+  if (is_cancelled)
+    throw std::runtime_error{"the node stops"};
+}
+
 void state_loader::drop_state(const snapshot_info& next, time_point now) {
-  events_.changed("loading a snapshot", is_starting_ ? "it starts" : "the fetched file is intact", {{"slot_out", next.slot_out}});
+  auto* cause = is_starting_ ? "it starts" : next.token != 0 ? "the fetched file is intact" : "it opens its database again";
+  events_.changed("loading a snapshot", cause, {{"slot_out", next.slot_out}});
   local_.give_up(now); // A snapshot in progress refers to the old state.
   auto stand_in = options_.fresh_state();
   stand_in.members = {};
@@ -40,24 +61,29 @@ void state_loader::drop_state(const snapshot_info& next, time_point now) {
 
 disk_work state_loader::next_job() {
   if (is_freeing_)
-    return {disk::lane::bulk, [&host = host_, own = job_, is_open = !is_starting_] {
-              if (auto* storage = own->state->machine.traits().storage; storage && !own->state->members.empty() && is_open)
-                storage->close();
-              own->state.reset();
-              host.share_freed_memory();
-              return caf::error{};
-            }};
+    return {
+      disk::lane::bulk, [&host = host_, own = job_, is_open = !is_starting_, directory = options_.directory] {
+        caf::error failure;
+        if (own->converts) {
+          auto done = directory->convert(*own->state, *own->converts, [&](uint64_t bytes, uint64_t) { own->on_progress(bytes); });
+          if (done)
+            own->conversion = std::move(*done);
+          else
+            failure = done.error();
+        } else if (auto* storage = own->state->machine.traits().storage; storage && !own->state->members.empty() && is_open) {
+          storage->close();
+        }
+        own->state.reset();
+        host.share_freed_memory();
+        return failure;
+      }};
   job_ = std::make_shared<job>();
   job_->state = options_.fresh_state();
-  const state_directory::replacement file{file_->token != 0 ? file_->slot_out : 0, !is_starting_, !options_.is_alone,
-                                          !options_.is_alone || skipped_problem_.empty()};
+  const state_directory::replacement file{file_->token != 0 ? file_->slot_out : 0, is_fetched(), !options_.is_alone,
+                                          is_starting_ && (!options_.is_alone || skipped_problem_.empty())};
   return {disk::lane::bulk, [&host = host_, own = job_, path = local_.path_of(*file_), origin = options_.origin,
                              directory = options_.directory, file] {
-            auto on_progress = [&](uint64_t bytes, uint64_t) {
-              own->loaded_bytes = bytes;
-              if (own->is_cancelled)
-                throw std::runtime_error{"the node stops"};
-            };
+            auto on_progress = [&](uint64_t bytes, uint64_t) { own->on_progress(bytes); };
             caf::error failure;
             try {
               if (!directory) {
@@ -78,13 +104,21 @@ disk_work state_loader::next_job() {
           }};
 }
 
-state_loader::outcome state_loader::on_job_done(const caf::error& failure) {
+state_loader::outcome state_loader::on_job_done(const caf::error& failure, time_point now) {
   auto done = std::exchange(job_, nullptr);
   if (std::exchange(is_freeing_, false)) {
     host_.share_freed_memory();
+    conversion_ = std::move(done->conversion);
+    if (failure) {
+      failure_ = failure;
+      return outcome::fatal;
+    }
     return is_starting_ && !local_.latest() && !options_.directory ? start_empty() : outcome::continues;
   }
   commit_ = done->stored.commit;
+  if (done->stored.is_unreadable)
+    return start_unreadable(done->stored.damage, now);
+  failed_reads_ = 0;
   if (!done->stored.damage.empty())
     return start_damaged(done->stored.damage);
   if (!failure)
@@ -129,7 +163,7 @@ state_loader::outcome state_loader::start_damaged(const std::string& damage) {
     failure_ = (local_.has_unreadable() ? runtime_failure : invalid_input)(
       (skipped_problem_.empty() ? damage + ": the database is damaged" : skipped_problem_ + "; " + damage)
       + ", and there is no other replica; restore a backup");
-    return outcome::failed;
+    return is_starting_ ? outcome::failed : outcome::fatal;
   }
   mark_rare<"replica: starts with a damaged database">();
   host_.log().error("replica: {}: the database is damaged; fetching the state of another replica; check the disk", damage);
@@ -139,8 +173,24 @@ state_loader::outcome state_loader::start_damaged(const std::string& damage) {
   return outcome::needs_snapshot;
 }
 
+state_loader::outcome state_loader::start_unreadable(const std::string& problem, time_point now) {
+  failure_ = runtime_failure(problem);
+  if (options_.is_alone)
+    return is_starting_ ? outcome::failed : outcome::fatal;
+  mark_rare<"replica: starts with an unreadable database">();
+  if (failed_reads_++ == 0)
+    host_.log().error("replica: {}; trying again, and fetching the state of another replica if that fails; check the disk",
+                      problem);
+  next_read_.tried(now);
+  file_.reset();
+  is_starting_ = false;
+  return outcome::needs_snapshot;
+}
+
 state_loader::outcome state_loader::finish(replicated_state loaded) {
-  if (!is_starting_) {
+  check_invariant(is_starting_ || loaded.slot_out >= execution_.highest_slot_out(), "R4",
+                  "a state with slot_out {} would replace slot_out {}", loaded.slot_out, execution_.highest_slot_out());
+  if (is_fetched()) {
     host_.log().info("replica: installed a snapshot of slot {}, skipping {} slots", loaded.slot_out,
                      loaded.slot_out - execution_.highest_slot_out());
     local_.add(*file_);
@@ -162,7 +212,7 @@ state_loader::outcome state_loader::finish(replicated_state loaded) {
 }
 
 void state_loader::on_tick() {
-  if (is_freeing_)
+  if (is_freeing_ && !job_->converts)
     host_.share_freed_memory(); // In one step at the end, this would block the loop for long.
   else if (job_)
     log_progress_(loaded_bytes(), file_->bytes);
@@ -181,12 +231,19 @@ void state_loader::describe(status_entries& to) const {
   auto bytes = file_ ? file_->bytes : 0;
   to.gauge("snapshot bytes loaded", in_bytes(loaded_bytes()), "Part of the snapshot that has been read")
     .gauge("snapshot bytes to load", in_bytes(bytes), "Size of the snapshot that is being loaded")
-    .problem("replica-loading", awaits_state(),
-             failure_ ? "the replica of this node has failed to load its state, and fetches a snapshot: " + text_of(failure_)
-                          + "; if no replica has a state, restore the cluster"
-                      : fmt::format(
-                          "the replica of this node is loading a snapshot: {} %, {} of {} MiB; its other roles work; wait for it",
-                          percent(), loaded_bytes() >> 20, bytes >> 20));
+    .problem("replica-loading", awaits_state(), problem_text());
+}
+
+std::string state_loader::problem_text() const {
+  if (failed_reads_ > 0)
+    return "the replica of this node cannot read its database: " + text_of(failure_)
+           + "; it tries again, or fetches a snapshot; check the disk";
+  if (failure_)
+    return "the replica of this node has failed to load its state, and fetches a snapshot: " + text_of(failure_)
+           + "; if no replica has a state, restore the cluster";
+  return fmt::format("the replica of this node is {}: {} %, {} of {} MiB; its other roles work; wait for it",
+                     job_ && job_->converts ? "converting its database" : "loading a snapshot", percent(), loaded_bytes() >> 20,
+                     file_ ? file_->bytes >> 20 : 0);
 }
 
 } // namespace synod

@@ -22,6 +22,8 @@ namespace synod {
 ///   serve only the next start, because its slot_out must not fall (R4).
 /// - A state on disk starts from its `state_directory`, unless a file is newer. With a damaged directory, the replica waits for a
 ///   snapshot. Any error with an intact file stops the node, because the directory may be gone, and the next start tries again.
+/// - An unreadable directory may be intact. The replica keeps opening it, and also waits for a snapshot if that fails repeatedly.
+/// - For a conversion, the job that frees the state first commits and converts it. The next one opens the same directory again.
 ///
 /// The caller submits the disk jobs, and reports their results.
 class state_loader {
@@ -51,8 +53,12 @@ public:
   outcome start(const std::vector<std::string>& problems, time_point now);
   /// Drops the state, and starts to load a verified file that is not among the kept ones.
   void install(const snapshot_info& fetched, time_point now);
+  /// Drops the state, which must have whole slots, and starts to convert its directory. `points` are those for its last commit.
+  void convert(const retention_points& points, uint64_t directory_bytes, time_point now);
+  /// Returns true if it has started to open an unreadable directory again.
+  bool retry_if_due(time_point now);
   disk_work next_job();
-  outcome on_job_done(const caf::error& failure);
+  outcome on_job_done(const caf::error& failure, time_point now);
   /// Call periodically.
   void on_tick();
   /// Makes a running job fail soon, so that the node can stop.
@@ -65,6 +71,10 @@ public:
   /// Returns true until the load of `start` has succeeded.
   bool is_starting() const { return is_starting_; }
   const caf::error& failure() const { return failure_; }
+  /// Returns for how many attempts in a row the directory has been unreadable.
+  unsigned failed_reads() const { return failed_reads_; }
+  /// Returns the result of `state_directory::convert` once, or `nullopt` if no conversion has ended since the last call.
+  std::optional<std::string> take_conversion() { return std::exchange(conversion_, std::nullopt); }
   /// Returns the slot_out of the snapshot that is being loaded, or 0 if there is none.
   slot_number slot_out() const { return file_ ? file_->slot_out : 0; }
   unsigned percent() const;
@@ -78,15 +88,23 @@ private:
   struct job {
     std::optional<replicated_state> state;
     state_directory::outcome stored;
+    std::optional<retention_points> converts; // with these points in the last commit
+    std::optional<std::string> conversion;
     std::atomic<uint64_t> loaded_bytes = 0;
     std::atomic<bool> is_cancelled = false;
+
+    void on_progress(uint64_t bytes);
   };
 
   void drop_state(const snapshot_info& next, time_point now);
   outcome skip_damaged(const caf::error& damage);
   outcome start_empty();
   outcome start_damaged(const std::string& damage);
+  outcome start_unreadable(const std::string& problem, time_point now);
   outcome finish(replicated_state loaded);
+  /// Returns whether `file_` has come from another replica.
+  bool is_fetched() const { return !is_starting_ && file_->token != 0; }
+  std::string problem_text() const;
   uint64_t loaded_bytes() const { return job_ ? job_->loaded_bytes.load() : 0; }
 
   environment& host_;
@@ -100,6 +118,9 @@ private:
   bool is_starting_ = true;
   std::string skipped_problem_; // of the latest file that the start has skipped
   caf::error failure_;
+  unsigned failed_reads_ = 0;
+  backoff next_read_{std::chrono::seconds{1}, std::chrono::seconds{8}};
+  std::optional<std::string> conversion_;
   stored_commit commit_;
   progress log_progress_;
 };

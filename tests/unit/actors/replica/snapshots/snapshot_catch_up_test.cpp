@@ -31,7 +31,7 @@ struct fixture : actor_world {
 TEST_CASE_FIXTURE(fixture, "a replica wants a snapshot when its missing slots are truncated, unless it is quarantined") {
   catch_up learning{state.members(), 256, 0};
   auto wants_snapshot = [&] {
-    subject.next_request(learning, {1, 2}, std::nullopt, start);
+    subject.next_request(learning, {1, 2}, std::nullopt, 1, start);
     return receiver.wanted();
   };
   CHECK_FALSE(wants_snapshot());

@@ -32,7 +32,7 @@ struct fixture : actor_world {
     auto step = loader.start(found->problems, now);
     while (step == state_loader::outcome::continues) {
       CHECK((loader.is_loading() && !performed.has_state()));
-      step = loader.on_job_done(loader.next_job().run());
+      step = loader.on_job_done(loader.next_job().run(), {});
     }
     failure = loader.failure();
     logged = host.logged();

@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(fixture, "S4: a damaged snapshot file does not replace a datab
 
 TEST_CASE_FIXTURE(fixture, "a damaged database is replaced once, and never if it is the only copy") {
   commit(10);
-  subject().record_damage("a page is malformed");
+  subject().record_failure({"a page is malformed", true});
   CHECK(start() == "damaged");
   add_snapshot(5);
   CHECK(start({.slot_out = 5, .replaces_damage = false}) == "damaged");
