@@ -3,9 +3,12 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/node/storage/peer_identities.hpp"
+#include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
+#include "synod/actors/replica/snapshots/state_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
+#include "synod/actors/role/storage_format.hpp"
 #include "synod/messages/log.capnp.h"
 
 #include <spdlog/fmt/fmt.h>
@@ -61,17 +64,41 @@ void verify_role_files(disk& files, const fs::path& directory, const std::functi
   if (!names)
     return on_finding({role, text_of(names.error()), true});
   for (auto& name : *names) {
-    std::error_code is_no_file;
-    auto size = fs::file_size(directory / name, is_no_file);
-    if (is_no_file || name.ends_with(unfinished_suffix))
+    std::error_code unknown; // Reading the file then reports the cause.
+    auto size = fs::file_size(directory / name, unknown);
+    if (unknown == std::errc::is_a_directory || unknown == std::errc::not_supported || name.ends_with(unfinished_suffix))
       continue;
     if (auto words = read_message_words(files, directory / name))
       on_finding({role, name + " is intact"});
-    else if (size % copy_unit_bytes == 0 && size <= durable_message_limit_bytes)
+    else if (unknown || (size % copy_unit_bytes == 0 && size <= durable_message_limit_bytes))
       on_finding({role, text_of(words.error()), true});
     else
       on_finding({role, name + " was not checked, because it is no stored value; if it has been one, the node cannot start"});
   }
+}
+
+/// Any program can check a database of Synod's own kind, and the program with the state machine can too.
+finding verify_database(const registry& known, const std::string& machine, const fs::path& directory,
+                        const progress& on_progress) try {
+  auto* own = known.machine(machine);
+  auto reader = known.database_reader() ? known.database_reader()(directory) : nullptr;
+  if (!reader && own)
+    reader = own->make(option_values{own->options}, 0);
+  auto* storage = reader ? reader->traits().storage : nullptr;
+  if (auto* format = storage ? storage->file_format() : nullptr; format && format->verify(directory, on_progress))
+    return {"replica", "the database is intact"};
+  return {"replica", "the database in the directory 'state' was not checked; synod-ctl compare-states reads all of it"};
+} catch (const std::exception& why) {
+  return {"replica", why.what() + std::string{"; to fetch the state of another replica, move the directory 'state' away"}, true};
+}
+
+/// Returns whether the directory exists. Reports a failure to find that out.
+bool has_directory(const fs::path& path, const std::function<void(const finding&)>& on_finding) {
+  std::error_code why;
+  auto type = fs::status(path, why).type();
+  if (type == fs::file_type::none)
+    on_finding({path.filename().string(), path.string() + ": " + why.message(), true});
+  return type == fs::file_type::directory;
 }
 
 } // namespace
@@ -104,11 +131,14 @@ bool verify_data_directory(const registry& known, disk& files, const fs::path& d
     record_finding({"replica", text_of(abstained.error()), true});
   std::string cluster = (*identity)->getCluster().cStr(), node = (*identity)->getNode().cStr();
   for (auto& [name, role] : known.roles())
-    if (role.verify && fs::is_directory(directory / name, ignored))
+    if (role.verify && has_directory(directory / name, record_finding))
       role.verify({files, directory, cluster, node, record_finding, make_progress, (*identity)->getClusterId()});
+  if (auto database = directory / "replica" / state_directory::name; has_directory(database, record_finding))
+    record_finding(verify_database(known, machine_in((*identity)->getSharedSettings().cStr()), database,
+                                   make_progress("replica: the database")));
   for (std::string name : (*identity)->getRequiredEntries())
     if (auto* role = known.role(name);
-        !(role && role->verify) && !data_directory::is_node_file(name) && fs::is_directory(directory / name, ignored))
+        !(role && role->verify) && !data_directory::is_node_file(name) && has_directory(directory / name, record_finding))
       verify_role_files(files, directory / name, record_finding);
   return good;
 }
