@@ -1,10 +1,16 @@
 // sql-sim: the example ledger in the simulator, with migrations, full-text search, statements that lose the transaction, runaway
 // writes, parallel queries and crashes within checkpoints.
+//
+// With `on-disk` as the first argument, SQLite's own files lie on the simulated disks. `scenarios` has stories about those.
 #include "ledger/ledger.hpp"
+#include "simulation/sqlite/disk_scenarios.hpp"
+#include "simulation/sqlite/simulated_vfs.hpp"
 
 #include "synod/actors/role/definition.hpp"
 #include "synod/apps/simulation/hosts/simulated_database.hpp"
+#include "synod/apps/simulation/program_options.hpp"
 #include "synod/apps/simulation/simulator.hpp"
+#include "synod/apps/store/with_gateway.hpp"
 
 #include <sqlite3.h>
 
@@ -151,7 +157,17 @@ void watch_checkpoints() {
 } // namespace
 
 int main(int argc, char** argv) {
-  watch_checkpoints();
+  const std::string_view mode = argc > 1 ? argv[1] : "";
+  auto program = fmt::format("{} {}", argv[0], mode); // for the command that repeats a run
+  if (mode == "on-disk" || mode == "scenarios") {
+    run_sqlite_on_simulated_disks();
+    --argc;
+    *++argv = program.data();
+  } else {
+    watch_checkpoints();
+  }
+  if (mode == "scenarios")
+    return simulate(synod::with_gateway(), {{.program = program}, sqlite_disk_scenarios()}, argc, argv);
   const auto machine = ledger::machine<changing_books>()
                          .command<run_sql>("sql")
                          .command<rebuild_accounts>("rebuild")

@@ -116,6 +116,7 @@ private:
   }
   void close() override { inner_storage_->close(); }
   std::optional<storage_failure> failure() const override { return inner_storage_->failure(); }
+  storage_format* file_format() override { return inner_storage_->file_format(); }
 
   mutable uint64_t added_work_ = 0;
   mutable uint64_t reported_work_ = 0;

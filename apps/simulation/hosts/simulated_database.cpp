@@ -6,8 +6,10 @@
 #include "synod/actors/role/disk_errors.hpp"
 #include "synod/apps/simulation/checks/interruption_check.hpp"
 #include "synod/apps/simulation/checks/reference.hpp"
+#include "synod/apps/simulation/hosts/mounted_directory.hpp"
 #include "synod/apps/simulation/hosts/runaway_attempt.hpp"
 #include "synod/apps/simulation/hosts/simulated_worker.hpp"
+#include "synod/apps/simulation/world/simulated_disk.hpp"
 
 #include <unistd.h>
 
@@ -100,6 +102,8 @@ std::unique_ptr<state_machine> simulated_database::opened(std::unique_ptr<state_
 }
 
 std::optional<slot_number> simulated_database::committed_slot(disk& files, const fs::path& directory) {
+  if (mark_in_own_files)
+    return mark_in_own_files(files, directory).transform(slot_of);
   auto content = read_database_file(files, directory);
   auto found = content ? decode_image(*content) : std::nullopt;
   return found ? std::optional{slot_of(found->mark)} : std::nullopt;
@@ -159,6 +163,7 @@ void simulated_database::remove_scratch() {
   if (scratch_.empty())
     return;
   inner_.close();
+  mount_.reset();
   std::error_code ignored;
   fs::remove_all(std::exchange(scratch_, {}), ignored);
 }
@@ -205,7 +210,7 @@ void simulated_database::begin_batch(context& at) {
   constexpr uint64_t slots_per_commit = 16;
   if (!host_ && at.slot % slots_per_commit == 1) // Otherwise each `transaction_lost` would repeat the whole run.
     inner_.commit("of the checks");
-  if (host_ && host_->reopens && is_used_ && !mark_.empty() && use_count_.use_count() == 1 && !failure())
+  if (host_ && host_->reopens && !mount_ && is_used_ && !mark_.empty() && use_count_.use_count() == 1 && !failure())
     reopen_scratch();
   version_ = at.version;
   machine_wrapper::begin_batch(at);
@@ -213,7 +218,10 @@ void simulated_database::begin_batch(context& at) {
 
 /// Fails without any effect, and with an ordinary exception. Only `failure` shows that other replicas have another result.
 void simulated_database::apply(arguments command, reply result, context& at) {
-  if (!failure_ && host_) {
+  std::optional<simulated_disk::inspection> spares_reads;
+  if (mount_ && !host_->may_fail_in(at.slot))
+    spares_reads.emplace();
+  if (!failure_ && host_ && !mount_) {
     auto is_full = host_->files.free_bytes(directory_) == uint64_t{0};
     if ((is_full || host_->fails()) && host_->may_fail_in(at.slot))
       failure_ = {is_full ? "cannot write: No space left on device (simulated)" : "cannot write: Input/output error (simulated)"};
@@ -249,18 +257,29 @@ void simulated_database::query(arguments command, reply result, const context& a
 }
 
 std::unique_ptr<state_machine> simulated_database::open_reader(std::chrono::milliseconds) const {
-  struct slow_reader : machine_wrapper {
-    slow_reader(std::unique_ptr<state_machine> inner, duration wait, std::shared_ptr<void> use)
-      : machine_wrapper{std::move(inner)}, delay{wait}, use_count{std::move(use)} {}
+  struct slow_reader : machine_wrapper, machine_storage {
+    slow_reader(std::unique_ptr<state_machine> inner, duration wait, const simulated_database& of)
+      : machine_wrapper{std::move(inner)}, delay{wait}, owner{of}, use_count{of.use_count_} {}
+    machine_traits traits() override {
+      auto all = machine_wrapper::traits();
+      all.storage = this;
+      return all;
+    }
+    std::string open(const fs::path&) override { throw std::logic_error{"a reader is already open"}; }
+    void commit(std::string_view) override { throw std::logic_error{"a reader cannot commit"}; }
+    void close() override { storage.close(); }
+    std::optional<storage_failure> failure() const override { return owner.explained(storage.failure()); }
     void query(arguments command, reply result, const context& at) const override {
       simulated_worker::block(delay);
       machine_wrapper::query(command, result, without_local_facts(at));
     }
+    machine_storage& storage = *machine_wrapper::traits().storage;
     duration delay;
+    const simulated_database& owner;
     std::shared_ptr<void> use_count;
   };
   // The limit of a query counts real time, so the virtual wait is left out.
-  return std::make_unique<slow_reader>(inner_.open_reader({}), std::chrono::milliseconds{1 << host_->draw() % 10}, use_count_);
+  return std::make_unique<slow_reader>(inner_.open_reader({}), std::chrono::milliseconds{1 << host_->draw() % 10}, *this);
 }
 
 std::unique_ptr<snapshot_source> simulated_database::begin_snapshot() {
@@ -287,6 +306,10 @@ void simulated_database::restore(const chunk_reader& read, uint16_t version) {
 std::string simulated_database::open(const fs::path& directory) {
   directory_ = directory;
   create_scratch();
+  if (mark_in_own_files) {
+    mount_ = mounted_directory::mount(scratch_, host_->files, directory);
+    return open_scratch();
+  }
   auto content = read_database_file(host_->files, directory);
   auto found = content ? decode_image(*content) : std::nullopt;
   if (found && found->version == torn_version)
@@ -311,6 +334,8 @@ std::string simulated_database::open(const fs::path& directory) {
 void simulated_database::commit(std::string_view mark) {
   if (failure())
     return host_->on_violation("S2", "commits after a failure of its storage");
+  if (mount_)
+    return commit_own_files(mark);
   commit_scratch(mark);
   image content{mark_, version_};
   snapshot([&](auto chunk) { content.chunks.emplace_back(chunk); });
@@ -318,6 +343,29 @@ void simulated_database::commit(std::string_view mark) {
     failure_ = {text_of(problem)};
   else if (directory_.filename() == state_directory::name)
     host_->on_committed(slot_of(mark));
+}
+
+void simulated_database::commit_own_files(std::string_view mark) {
+  inner_.commit(mark);
+  if (!failure() && directory_.filename() == state_directory::name)
+    host_->on_committed(slot_of(mark));
+}
+
+std::optional<storage_failure> simulated_database::failure() const {
+  if (mount_ && !host_->has_power()) // The disk ignores all writes, so nothing that the engine does is meaningful.
+    return storage_failure{"the power has failed (simulated)"};
+  return failure_ ? failure_ : explained(inner_.failure());
+}
+
+/// Marks a failure of the engine as expected, if the disk has caused it.
+std::optional<storage_failure> simulated_database::explained(std::optional<storage_failure> found) const {
+  if (!found || !mount_)
+    return found;
+  if (found->is_damage && !host_->is_disk_damaged() && host_->has_power())
+    host_->on_violation("S1", "finds damage in its database, although the disk has lost nothing durable: " + found->text);
+  if (mount_->has_failed || host_->is_disk_damaged() || !host_->has_power())
+    found->text += " (simulated)";
+  return found;
 }
 
 caf::error simulated_database::store(const std::string& content) {

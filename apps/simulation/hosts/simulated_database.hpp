@@ -7,6 +7,8 @@
 
 namespace synod::simulation {
 
+class mounted_directory;
+
 /// A database uses real files, which no simulated fault would reach. It therefore gets a real scratch directory, and each commit
 /// also writes the mark and the whole state into one file of the simulated directory. `open` rebuilds the database from that
 /// file. Losses of power, wipes, older copies and restores then work as for all other files.
@@ -15,6 +17,8 @@ namespace synod::simulation {
 ///
 /// The third host *reopens* its database between batches. A command whose result depends on a cache or a connection then makes
 /// the replicas differ.
+///
+/// Synod's own tests can put the database's real files on the simulated disk instead, see `mark_in_own_files`.
 class simulated_database final : public machine_wrapper, private machine_storage {
 public:
   static constexpr const char* file_name = "database";
@@ -31,7 +35,13 @@ public:
     bool reopens = false;
     /// Gets a replacement for the simulated file, see `note_torn_files`.
     std::function<void(std::string)> on_torn = {};
+    std::function<bool()> has_power = [] { return true; };
+    std::function<bool()> is_disk_damaged = [] { return false; };
   };
+
+  /// If set, the database's engine can use a `mounted_directory`, so all faults of the disk reach it directly. The function
+  /// returns the mark in such a directory, or `nullopt` if the files are damaged.
+  static inline std::optional<std::string> (*mark_in_own_files)(disk& files, const std::filesystem::path& directory) = nullptr;
 
   /// Both functions return a state machine without storage unchanged. The second one is for the checks, which use no directory.
   static std::unique_ptr<state_machine> on(host where, std::unique_ptr<state_machine> machine);
@@ -59,7 +69,8 @@ private:
   void commit(std::string_view mark) override;
   std::unique_ptr<state_machine> open_reader(std::chrono::milliseconds waited) const override;
   void close() override;
-  std::optional<storage_failure> failure() const override { return failure_ ? failure_ : inner_.failure(); }
+  std::optional<storage_failure> failure() const override;
+  storage_format* file_format() override { return mount_ ? inner_.file_format() : nullptr; }
 
   void run_away(arguments command, reply result, context at);
   void create_scratch();
@@ -68,12 +79,15 @@ private:
   std::string open_torn_files(const std::deque<std::string>& names_and_contents);
   void remove_scratch();
   void commit_scratch(std::string_view mark);
+  void commit_own_files(std::string_view mark);
+  std::optional<storage_failure> explained(std::optional<storage_failure> found) const;
   caf::error store(const std::string& content);
 
   machine_storage& inner_;
   std::optional<host> host_;
   std::filesystem::path directory_;                           // simulated
   std::filesystem::path scratch_;                             // real; empty while closed
+  std::shared_ptr<mounted_directory> mount_;                  // of `scratch_`, with `mark_in_own_files`
   std::string mark_;                                          // of the last commit in `scratch_`
   std::optional<uint64_t> digest_;                            // likewise; `nullopt` after the commit for a reopening
   bool is_used_ = false;                                      // `scratch_` has run a command since it was opened

@@ -174,7 +174,9 @@ private:
             [&on = host_](slot_number slot) { return on.context_.checks->allows_storage_error(slot); },
             host_.index_ == 2
               && !host_.context_.drawn.has(fault::interrupt), // Reopening would spoil the export of an undone write.
-            [&on = host_](std::string file) { on.torn_database = std::move(file); }};
+            [&on = host_](std::string file) { on.torn_database = std::move(file); },
+            is_writing,
+            [&on = host_] { return on.disk_.was_damaged(); }};
   }
 
   simulated_host& host_;
