@@ -1,10 +1,12 @@
 """Clusters of sql-node, which is the example ledger on SQLite with commands for any SQL."""
 
+import contextlib
 import json
 import os
+import sqlite3
 import subprocess
 
-from cluster import BIN, Cluster, check
+from cluster import BIN, Cluster, check, wait_until
 
 PROGRAM = os.path.join(BIN, "sql-node")
 ACCOUNTS, FIRST_BALANCE = 1000, 1_000_000
@@ -53,6 +55,22 @@ class Ledger(Cluster):
 
     def database(self, node):
         return os.path.join(self.data(node), "replica/state/database.sqlite")
+
+    def reader(self, node):
+        """Returns a connection to the node's file, for a `with` statement."""
+        return contextlib.closing(sqlite3.connect("file:%s?mode=ro" % self.database(node), uri=True, isolation_level=None))
+
+    def remove_checksums(self, node):
+        """Gives the file of a stopped node the format of release 1.1."""
+        path = self.database(node)
+        with contextlib.closing(sqlite3.connect(path)) as old, contextlib.closing(sqlite3.connect(path + ".plain")) as new:
+            new.executescript("PRAGMA foreign_keys = OFF;" + "".join(old.iterdump()))
+        os.replace(path + ".plain", path)
+
+    def wait_for_commit(self, node):
+        """Waits until the node's database has all slots that any replica has performed."""
+        slot_out = max(each.get("roles", {}).get("replica", {}).get("slot_out", 0) for each in self.status().values())
+        wait_until(lambda: self.replica(node).get("committed below", 0) >= max(slot_out, 1), "a commit of node " + node, 60)
 
     def replica(self, node):
         return self.status()[node].get("roles", {}).get("replica", {})

@@ -76,7 +76,7 @@ def test_a_database_survives_kills_heals_and_is_restored_from_a_backup(ledger):
     backup = os.path.join(ledger.dir, "backup")
     ledger.must("backup", backup)
     assert [stored_transfers(ledger, node) for node in "abc"] == [1000] * 3
-    assert "was not checked" in ledger.must("verify", ledger.data("a"))
+    assert "the database is intact" in ledger.must("verify", ledger.data("a"))
     shutil.rmtree(ledger.data("a"))
     ledger.write_config(ledger.config, "a")
     assert ledger.ctl("restore", backup, ledger.data("a"), program=PLAIN_CTL).returncode == 0
@@ -209,6 +209,7 @@ def test_a_node_refuses_a_foreign_database_and_deletes_nothing(ledger, serving):
 def test_a_changed_database_is_quarantined_and_repaired(ledger):
     wait_for_own_replica(ledger, "c")
     stored_transfers(ledger, "c")
+    ledger.remove_checksums("c")  # They would reveal the change.
     sqlite3.connect(ledger.database("c")).executescript("UPDATE accounts SET balance = 0 WHERE name = '7'").connection.close()
     ledger.start("c")
     wait_for_health(ledger)
