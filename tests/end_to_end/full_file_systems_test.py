@@ -14,8 +14,10 @@ SMALLEST_XFS = 320 << 20
 
 
 class OnFileSystem(Cluster):
-    def __init__(self, kind):
-        super().__init__({"a": EVERY_ROLE}, extra='[acceptor]\nsegment-size = "1MiB"\ndisk-reserve = "12MiB"\n')
+    """Only node a has that file system."""
+
+    def __init__(self, kind, names="a"):
+        super().__init__(dict.fromkeys(names, EVERY_ROLE), extra='[acceptor]\nsegment-size = "1MiB"\ndisk-reserve = "12MiB"\n')
         try:
             self.disk = Disk(os.path.join(self.dir, "disk"), SMALLEST_XFS, kind=kind)
         except OSError as problem:
@@ -27,7 +29,7 @@ class OnFileSystem(Cluster):
         super().__exit__(kind, value, trace)
 
     def data(self, name):
-        return os.path.join(self.disk.path, "data")
+        return os.path.join(self.disk.path, "data") if name == "a" else super().data(name)
 
     def copy_data(self, *options):
         copy = os.path.join(self.disk.path, "copy")
@@ -86,6 +88,19 @@ def test_a_node_whose_files_share_blocks_with_a_copy_survives_a_full_disk(mounts
     cluster.write_until_refused()
     wait_until(lambda: "disk-full" in cluster.problems(), "status reports the full disk")
     cluster.expect_recovery()
+
+
+def test_a_node_that_cannot_store_the_start_of_a_peer_keeps_running_and_connects_later(mounts, serving):
+    cluster = serving(OnFileSystem("xfs", "abc"))
+    cluster.client("a")("SET", "kept", "yes")
+    cluster.copy_data("--reflink=always")
+    cluster.fill()
+    cluster.kill("b")
+    cluster.start("b")
+    wait_until(lambda: "not-connected" in cluster.problems(), "the full node does not accept its peer")
+    assert cluster.client("b").retry("GET", "kept") == b"yes" and cluster.processes["a"].poll() is None
+    cluster.expect_recovery()
+    wait_until(lambda: not cluster.problems(), "all nodes are connected", 60)
 
 
 def test_a_sparse_copy_of_a_directory_starts_on_a_full_xfs(mounts, serving):

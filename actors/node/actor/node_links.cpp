@@ -217,7 +217,7 @@ void node_links::on_search_reply(schema::Hello::Reader hello) {
 /// Step 1 of the hello. Nodes that are already connected skip step 2.
 void node_links::start_hello(node_id other, const handle& to) {
   send_hello(other, to, hello_.opening(), {}, [this, other, to](const message<schema::Hello>&, const handles&) {
-    store_identities([this, other, to] { exchange_roles(other, to); });
+    store_identities([this, other, to] { exchange_roles(other, to); }, [this, other] { abandon_attempt(other); });
   });
 }
 
@@ -451,21 +451,31 @@ void node_links::take_evidence(schema::Hello::Reader hello) {
       start_hello(other, links_.connection_to(other)->actor);
 }
 
-/// Calls `then` when the known identities are durable. Passes new ones on to all connected peers.
-void node_links::store_identities(std::function<void()> then) {
+/// Calls `then` when the known identities are durable. Passes new ones on to all connected peers. On a full disk that copies on
+/// write, calls `otherwise` instead, and the next hello tries again.
+void node_links::store_identities(std::function<void()> then, std::function<void()> otherwise) {
   auto& known = *options_.known;
   if (known.is_durable())
     return then();
   events_.delayed("hello", "new peer identities must be stored first");
-  auto is_new = std::exchange(submitted_revision_, known.revision()) != known.revision();
+  auto revision = known.revision();
+  auto is_new = std::exchange(submitted_revision_, revision) != revision;
   auto job = is_new ? known.store(*options_.files) : [] { return caf::error{}; }; // The lane keeps the order of jobs.
-  options_.files->submit(disk::lane::background, std::move(job),
-                         when_stored([this, is_new, revision = known.revision(), then = std::move(then)] {
-                           options_.known->stored(revision);
-                           then();
-                           if (is_new)
-                             repeat_hellos();
-                         }));
+  auto on_stored = [this, is_new, revision, then = std::move(then), otherwise] {
+    if (is_new)
+      options_.known->stored(revision);
+    else if (!options_.known->is_durable(revision)) // The job before this one has failed.
+      return otherwise();
+    then();
+    if (is_new)
+      repeat_hellos();
+  };
+  auto on_full = [this, otherwise] {
+    submitted_revision_ = 0;
+    events_.ignored("hello", "the disk is too full to store the peer's identity");
+    otherwise();
+  };
+  options_.files->submit(disk::lane::background, std::move(job), when_stored(on_stored, on_full));
 }
 
 message<schema::Hello> node_links::accepting() const {

@@ -99,7 +99,7 @@ private:
   std::string refuse_unknown_witness(schema::Hello::Reader hello);
   void exit_as_older_copy(const std::string& witness, const handle& from, directory_history::start missing);
   void take_evidence(schema::Hello::Reader hello);
-  void store_identities(std::function<void()> then);
+  void store_identities(std::function<void()> then, std::function<void()> otherwise = [] {});
   message<schema::Hello> accepting() const;
   handles role_handles() const;
 

@@ -105,6 +105,7 @@ public:
   /// Counts the changes that must be durable before any role talks to the peer: all except records and reported starts.
   uint64_t revision() const { return revision_; }
   bool is_durable() const { return durable_revision_ == revision_; }
+  bool is_durable(uint64_t revision) const { return durable_revision_ >= revision; }
 
   /// Returns whether anything has changed since the last call of `store`.
   bool has_changed() const { return has_changed_; }
