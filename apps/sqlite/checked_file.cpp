@@ -73,9 +73,9 @@ int checked_file::read_page(std::span<uint8_t, page_bytes> into, int64_t offset)
       return SQLITE_OK;
   }
   if (unsynced_.contains(offset))
-    report(fmt::format("the disk has lost the write at offset {}", offset), {});
+    owner_.report(path_, fmt::format("the disk has lost the write at offset {}", offset), {});
   else
-    report(fmt::format("the page at offset {} has a wrong checksum", offset), {.text = {}, .is_damage = true});
+    owner_.report(path_, fmt::format("the page at offset {} has a wrong checksum", offset), {.text = {}, .is_damage = true});
   return SQLITE_IOERR_DATA;
 }
 
@@ -135,15 +135,9 @@ int checked_file::check(int code, const char* action) {
     return code;
   int number = 0;
   base_.xFileControl(file_, SQLITE_FCNTL_LAST_ERRNO, &number);
-  report(fmt::format("cannot {}: {}", action, std::generic_category().message(number)),
-         {.text = {}, .is_unreadable = code == SQLITE_IOERR_READ});
+  owner_.report(path_, fmt::format("cannot {}: {}", action, std::generic_category().message(number)),
+                {.text = {}, .is_unreadable = code == SQLITE_IOERR_READ});
   return code;
-}
-
-void checked_file::report(const std::string& problem, storage_failure kind) {
-  kind.text = fmt::format("SQLite: {}: {}", std::filesystem::path{path_}.filename().string(), problem);
-  if (!std::exchange(owner_.has_fault_, true) && owner_.on_fault_)
-    owner_.on_fault_(std::move(kind));
 }
 
 } // namespace synod::sqlite

@@ -35,7 +35,6 @@ private:
   bool is_unwritten(int64_t offset) const { return !is_wal_ && offset / page_bytes >= owner_.committed_pages; }
   int write_bytes(const uint8_t* bytes, int size, int64_t offset);
   int check(int code, const char* action);
-  void report(const std::string& problem, storage_failure kind);
 
   file_system& owner_;
   const sqlite3_io_methods& base_;

@@ -1,11 +1,14 @@
 #include "synod/apps/sqlite/file_system.hpp"
 
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/apps/sqlite/checked_file.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
 #include <array>
 #include <new>
+#include <system_error>
+#include <utility>
 
 namespace synod::sqlite {
 
@@ -86,6 +89,9 @@ int file_system::open(sqlite3_vfs* self, const char* path, sqlite3_file* file, i
       path = to.data();
   }
   auto code = owner.base_->xOpen(owner.base_, path, file, flags, granted);
+  auto is_wal = (flags & SQLITE_OPEN_WAL) != 0, is_checked = is_wal || (flags & SQLITE_OPEN_MAIN_DB) != 0;
+  if (code != SQLITE_OK && is_checked)
+    owner.on_failed_open(path, owner.base_->xGetLastError(owner.base_, 0, nullptr));
   if (!file->pMethods)
     return code;
   static_cast<sqlite3_io_methods&>(added) = *file->pMethods;
@@ -94,10 +100,21 @@ int file_system::open(sqlite3_vfs* self, const char* path, sqlite3_file* file, i
   added.xClose = open_file::close;
   added.xRead = open_file::read;
   added.xWrite = open_file::write;
-  auto is_wal = (flags & SQLITE_OPEN_WAL) != 0;
-  return code == SQLITE_OK && (is_wal || (flags & SQLITE_OPEN_MAIN_DB) != 0) ? added.check(file, path, is_wal) : code;
+  return code == SQLITE_OK && is_checked ? added.check(file, path, is_wal) : code;
 } catch (const std::bad_alloc&) {
   return SQLITE_NOMEM;
+}
+
+// Opening reads the file's metadata. Other causes, such as a lack of descriptors, are no faults of the disk.
+void file_system::on_failed_open(const char* path, int number) {
+  if (is_unreadable(file_error({}, number)))
+    report(path, "cannot open: " + std::generic_category().message(number), {.text = {}, .is_unreadable = true});
+}
+
+void file_system::report(const std::filesystem::path& file, const std::string& problem, storage_failure kind) {
+  kind.text = fmt::format("SQLite: {}: {}", file.filename().string(), problem);
+  if (!std::exchange(has_fault_, true) && on_fault_)
+    on_fault_(std::move(kind));
 }
 
 int file_system::current_time(sqlite3_vfs* self, sqlite3_int64* julian_ms) {

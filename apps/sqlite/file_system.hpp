@@ -49,6 +49,8 @@ private:
 
   static int open(sqlite3_vfs* self, const char* path, sqlite3_file* file, int flags, int* granted);
   static int current_time(sqlite3_vfs* self, sqlite3_int64* julian_ms);
+  void on_failed_open(const char* path, int number);
+  void report(const std::filesystem::path& file, const std::string& problem, storage_failure kind);
 
   sqlite3_vfs* base_ = sqlite3_vfs_find(nullptr);
   std::filesystem::path directory_;

@@ -21,7 +21,7 @@ namespace fs = std::filesystem;
 sqlite3_vfs* real_vfs = nullptr;
 std::string synced_name; // during a sync
 
-/// What the connections to one WAL share.
+/// The memory and the locks that all connections to one WAL share.
 struct wal_index {
   std::deque<std::vector<char>> regions;
   std::array<int, SQLITE_SHM_NLOCK> locks{}; // the number of readers, or -1 for an exclusive lock
@@ -163,6 +163,7 @@ int open_file(sqlite3_vfs*, const char* name, sqlite3_file* handle, int flags, i
   }
   if (!content) {
     mount->has_failed = true;
+    errno = is_unreadable(content.error()) ? EIO : ENOENT;
     return SQLITE_CANTOPEN;
   }
   static_cast<file_handle*>(handle)->file =

@@ -508,7 +508,7 @@ TEST_CASE_FIXTURE(crash_fixture, "the end of a checkpoint is recorded before the
     std::exchange(on_emptied, [] {})();
     return code;
   };
-  CHECK(subject.truncate(mark_of(1)));
+  CHECK(subject.truncate(mark_of(1)) == sqlite::checkpoints::outcome::finished);
   CHECK(has_checked);
 }
 
@@ -520,7 +520,7 @@ TEST_CASE_FIXTURE(crash_fixture, "a checkpoint that has copied all frames is fin
   {
     const sqlite::connection reader{file, SQLITE_OPEN_READONLY};
     reader.execute("BEGIN; SELECT count(*) FROM t");
-    CHECK_FALSE(subject.truncate(mark_of(1)));
+    CHECK(subject.truncate(mark_of(1)) == sqlite::checkpoints::outcome::hindered);
   }
   writer.execute("INSERT INTO t VALUES(1)"); // This restarts the WAL.
   CHECK_NOTHROW(subject.check(mark_of(1)));
