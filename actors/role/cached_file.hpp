@@ -10,8 +10,8 @@ class cached_file : public disk::file {
 public:
   /// Syncs the file, and drops it from the page cache, so that reads return what the disk has. Blocks.
   ///
-  /// After a failed sync, the cache has data that the disk lacks. Writing that data again is enough only where the disk already had
-  /// blocks of the file. Where the file has grown, ext4 still regards the blocks as unwritten.
+  /// After a failed sync, the cache has data that the disk lacks. Writing that data again is enough only where the disk already
+  /// had blocks of the file. Where the file has grown, ext4 still regards the blocks as unwritten.
   virtual caf::error evict() = 0;
 };
 

@@ -29,6 +29,10 @@ bool is_missing_file(const caf::error& failure) {
   return errno_in(failure) == ENOENT || errno_in(failure) == ENOTDIR;
 }
 
+bool is_forbidden(const caf::error& failure) {
+  return errno_in(failure) == EACCES || errno_in(failure) == EPERM;
+}
+
 // ext4 and XFS report a wrong checksum of their metadata as EBADMSG, and other damage of it as EUCLEAN. The block layer reports a
 // medium error as ENODATA, and a failed integrity check as EILSEQ.
 bool is_unreadable(const caf::error& failure) {

@@ -11,6 +11,9 @@ caf::error file_error(std::string text, int why);
 /// Returns whether the file system has answered that the file or directory does not exist. Any other failure proves nothing.
 bool is_missing_file(const caf::error& failure);
 
+/// Returns whether the process lacks the permission.
+bool is_forbidden(const caf::error& failure);
+
 /// Returns whether the device has failed to deliver the data. A bad block and an outage cause the same error, so the data may be
 /// intact.
 bool is_unreadable(const caf::error& failure);

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from cluster import Cluster, ReplyError, wait_until
+from cluster import BIN, Cluster, ReplyError, wait_until
 
 BLOCK = 4096
 VALUE = b"v" * 2000
@@ -46,7 +46,7 @@ class FailingReads(Cluster):
         """Returns when each node has exited, has started its roles, or waits."""
 
         def steps(name):
-            return self.logged(name, "started Synod") + self.logged(name, "waiting for a majority")
+            return self.logged(name, "started Synod") + self.logged(name, "waiting until its disk can be read")
 
         before = {name: steps(name) for name in self.layout}
         for name in self.layout:
@@ -86,8 +86,12 @@ def test_an_unreadable_log_is_not_changed_and_serves_after_the_outage(serving, l
         cluster.kill(*cluster.layout)
     cluster.launch_all()
     is_unchanged = cluster.segments() == before
+    advice = subprocess.run(
+        [BIN + "/synod-ctl", "--config-file=" + cluster.config, "status"], capture_output=True, text=True
+    ).stdout
     for rule in cluster.rules.values():
         rule.unlink()
     cluster.expect_all_writes()
+    assert "PROBLEM" in advice and "synod-ctl restore" not in advice, "the data is intact, so status must not advise a restore"
     assert is_unchanged, "a start has changed an unreadable log"
     assert not any(os.path.exists(cluster.data(name) + "/previous") for name in cluster.layout), "a node was replaced"

@@ -134,6 +134,14 @@ def test_a_data_directory_that_is_a_file_stops_a_node_for_good():
     assert done.returncode == 2 and "Not a directory" in done.stderr, done
 
 
+def test_a_forbidden_data_directory_stops_a_node_for_good(serving, failing):
+    cluster = serving(Cluster({"a": EVERY_ROLE}))
+    assert cluster.terminate("a") == 0
+    outcomes = list(failing(cluster.node_command("a"), cluster.data("a"), errno.EACCES))
+    assert [errors for status, errors in outcomes if status not in (2, None)] == []
+    assert any(status == 2 and "Permission denied" in errors for status, errors in outcomes)
+
+
 def test_an_error_never_lets_empty_groups_form_next_to_the_data_of_a_single_cluster(start, failing):
     single = start(Groups(1))
     assert single.ask("a", "add 0") == 1

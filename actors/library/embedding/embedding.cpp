@@ -8,6 +8,7 @@
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/never_destroyed.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/transport/loop_scheduler.hpp"
 
 #include <spdlog/fmt/ranges.h>
@@ -29,7 +30,7 @@ std::string source_of(const cluster& config) {
 
 void throw_start_error(const caf::error& problem) {
   if (problem)
-    throw start_error{text_of(problem), problem == caf::sec::invalid_argument};
+    throw start_error{text_of(problem), problem == caf::sec::invalid_argument || is_forbidden(problem)};
 }
 
 cluster selected_group(const cluster& file, std::optional<unsigned> group) {

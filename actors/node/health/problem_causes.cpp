@@ -19,6 +19,8 @@ bool explains(const cluster_problem& cause, const cluster_problem& effect) {
     return true;
   if (cause.code == "no-space-for-snapshot")
     return has_code(effect, {"replacing", "replica-behind", "disk-full"}) && effect.node == cause.node;
+  if (cause.code == "snapshot-unreadable")
+    return has_code(effect, {"state-lost", "replica-behind", "not-performed", "no-leader", "truncation-blocked"});
   if (cause.code == "replica-loading")
     return has_code(effect, {"no-leader", "truncation-blocked", "awaiting-snapshots"});
   if (cause.code == "machine-stalled")

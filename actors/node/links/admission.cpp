@@ -145,8 +145,15 @@ std::optional<std::string> admission::check_serving(schema::Hello::Reader hello,
 
 std::optional<initial_cluster> admission::try_to_join(const answers& all) {
   auto running = select(all, &admission::check_running,
-                        own_.defect ? "waiting for a majority that serves without its data (" + *own_.defect + ")"
-                                    : "waiting for a running node of the cluster, because its data directory is empty");
+                        own_.is_unreadable
+                          ? "waiting until its disk can be read, or for a majority that can replace this node after a minute ("
+                              + *own_.defect + ")"
+                        : own_.defect ? "waiting for a majority that serves without its data (" + *own_.defect + ")"
+                                      : "waiting for a running node of the cluster, because its data directory is empty");
+  if (running.empty() && own_.is_unreadable) {
+    reason_ += ". The data may be intact: repair the storage, and the node continues by itself";
+    return std::nullopt;
+  }
   if (running.empty()) {
     reason_ += is_new() && !names_cluster(all)
                  ? fmt::format(". If the cluster had data, list its running members in {}, start the nodes with their volumes, "

@@ -30,6 +30,7 @@ public:
     uint64_t random = 0;                 ///< for the id of a new cluster
     std::optional<std::string> defect{}; ///< why the directory is unusable; `nullopt` if it is empty
     bool has_left = false;               ///< the node knows that the members do not need its data
+    bool is_unreadable = false;          ///< the defect is a failed read, so the data may be intact
   };
 
   struct answer {

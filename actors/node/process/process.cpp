@@ -3,6 +3,7 @@
 #include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/system_errors.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
 
 #include <caf/all.hpp>
@@ -180,7 +181,7 @@ caf::error process::start(startup prepared, bool connects) {
   directories_[prepared.self().name] = prepared.path();
   auto& started = *nodes_.emplace_back(make_node(std::move(prepared), connects));
   if (auto problem = started.start([this](auto& found) { end_wait(found); }))
-    return problem;
+    return is_forbidden(problem) ? invalid_input(text_of(problem)) : problem;
   announce_to_http(started);
   return caf::none;
 }

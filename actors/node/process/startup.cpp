@@ -10,7 +10,7 @@
 #include "synod/actors/role/machine/command_table.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
 
-#include <spdlog/fmt/fmt.h>
+#include <spdlog/spdlog.h>
 
 namespace synod {
 
@@ -37,6 +37,11 @@ caf::error find_lost_file(disk& files, const data_directory& directory) {
     return abstained.error();
   auto missing = directory.has_stored("acceptor") ? missing_log_file(files, path / "acceptor") : caf::error{};
   return missing == caf::sec::invalid_argument ? missing : caf::error{};
+}
+
+/// A restart cannot supply a missing permission, so that is the user's mistake.
+caf::error role_failure(const std::string& context, const caf::error& cause) {
+  return with_context(context, is_forbidden(cause) ? invalid_input(text_of(cause)) : cause);
 }
 
 /// Returns false if the node has never accepted a peer, and could never decide a slot alone.
@@ -69,7 +74,7 @@ cluster startup::file_with(node_id id, uint64_t cluster_id, const std::string& s
   return file;
 }
 
-caf::error startup::load(disk& files) {
+caf::error startup::load(disk& files, bool reads_log) {
   members_ = {};
   lost_file_ = {};
   if (auto problem = directory_.read(files, file_->find(name_)->roles); problem || directory_.id() == 0)
@@ -85,7 +90,7 @@ caf::error startup::load(disk& files) {
                   "session lifetime and state machine options are fixed",
                   path().string(), differs->first, differs->second));
   lost_file_ = directory_.defect() ? caf::error{} : find_lost_file(files, directory_);
-  if (!defect() && directory_.has_stored("acceptor"))
+  if (reads_log && !defect() && directory_.has_stored("acceptor"))
     lost_file_ = read_log_end(files)();
   if (auto problem = members_.read(files, path(), directory_.cluster_id()); problem && (!defect() || is_unreadable(lost_file_)))
     return problem;
@@ -94,7 +99,9 @@ caf::error startup::load(disk& files) {
   if (!defect())
     config_ = std::make_shared<const cluster>(members_.now(*file_, id_));
   else if (is_unreadable(lost_file_) && (!file_->self_healing || rule().peers().empty()))
-    return lost_file_; // The next start may succeed.
+    return runtime_failure(*defect()
+                           + ". The next start may succeed. If the error lasts, replace this node while a majority runs, or else "
+                             "run synod-ctl restore --past-gaps");
   else if (!file_->self_healing || rule().peers().empty())
     return invalid_input(fmt::format("{}. Put the latest data directory back. If it is lost and a majority runs, move this one "
                                      "aside, {}. Otherwise run synod-ctl restore",
@@ -122,7 +129,7 @@ std::optional<std::string> startup::defect() const {
 }
 
 caf::error startup::open(disk& files, const std::function<node_id()>& draw_id, uint64_t random) {
-  auto problem = load(files);
+  auto problem = load(files, true);
   if (!problem)
     problem = directory_.open(files, draw_id);
   if (!problem && directory_.is_empty())
@@ -162,9 +169,14 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
     return problem;
   auto may_have_log = !steps.has_links() || may_have_taken_part(members_, *known_, id_);
   auto commands = check_stored_commands(host->files(), path(), machine, may_have_log);
-  if (!commands)
+  if (!commands && !is_unreadable(commands.error())) // A bad block must not prevent the start.
     return commands.error();
-  commands_ = std::move(*commands);
+  if (commands)
+    commands_ = std::move(*commands);
+  else
+    host->log().warn(
+      "{}; this start cannot check that the program still has the commands of its log; if that recurs, delete the file",
+      text_of(commands.error()));
   auto actors = steps.start_actor_directory();
   for (auto& role : self().roles) {
     auto spawn = [&] {
@@ -173,7 +185,7 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
     };
     if (auto problem = steps.start_role(role, spawn)) {
       auto* hint = directory_.has_previous() ? " (if space is short, move the directory 'previous' to another disk)" : "";
-      return with_context(fmt::format("node {}: role {} failed to start{}", name_, role, hint), problem);
+      return role_failure(fmt::format("node {}: role {} failed to start{}", name_, role, hint), problem);
     }
   }
   auto record_number = self().has("acceptor") ? steps.last_record() : uint64_t{0};
@@ -181,7 +193,7 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
 }
 
 caf::error startup::finish(disk& files, const caf::error& loaded) const {
-  return loaded ? with_context(fmt::format("node {}: role replica failed to start", name_), loaded)
+  return loaded ? role_failure(fmt::format("node {}: role replica failed to start", name_), loaded)
                 : store_commands(files, path(), commands_);
 }
 

@@ -5,6 +5,7 @@
 #include "synod/actors/node/links/admission.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/definition.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/registry.hpp"
 
 namespace synod {
@@ -36,14 +37,15 @@ public:
   startup(std::shared_ptr<const cluster> file, std::string name, std::filesystem::path directory);
 
   /// Reads the ids, the members and the first values of options. Writes no file, so the caller needs no lock.
-  caf::error load(disk& files);
+  /// With `reads_log`, also checks that the end of the log is readable, which takes longer.
+  caf::error load(disk& files, bool reads_log = false);
   /// Calls `load`, and gives an empty directory its id. A node without peers bootstraps its cluster at once, if it may. `random`
   /// becomes the id of a new cluster.
   caf::error open(disk& files, const std::function<node_id()>& draw_id, uint64_t random);
 
   /// Returns whether the directory is empty or unusable. The caller must then poll the peers of `rule`.
   bool must_wait() const { return directory_.is_empty() || defect(); }
-  admission rule() const { return admission{{*file_, name_, random_, defect(), members_.has_left()}}; }
+  admission rule() const { return admission{{*file_, name_, random_, defect(), members_.has_left(), is_unreadable(lost_file_)}}; }
   /// Returns `waiting_options::reread`, which is null unless the defect is a failed read. `files` must outlive the result.
   std::function<caf::error()> reread(disk& files) const;
   /// Sets unusable data aside, and stores the cluster.

@@ -284,14 +284,6 @@ caf::error lock_problem(const fs::path& directory, const char* doing, int number
   return system_failure(number, text_of(file_problem(directory, doing, number)));
 }
 
-/// Returns whether the path still refers to the open descriptor.
-bool is_at(int opened, const fs::path& path) {
-  struct stat held{};
-  struct stat named{};
-  return ::fstat(opened, &held) == 0 && ::stat(path.c_str(), &named) == 0 && held.st_dev == named.st_dev
-         && held.st_ino == named.st_ino;
-}
-
 } // namespace
 
 directory_lock::~directory_lock() {
@@ -306,7 +298,11 @@ caf::error directory_lock::acquire(const fs::path& directory) {
   if (::flock(directory_, LOCK_EX | LOCK_NB) != 0)
     return errno == EWOULDBLOCK ? runtime_failure(directory.string() + ": another process uses this data directory")
                                 : lock_problem(directory, "cannot lock");
-  if (!is_at(directory_, directory))
+  struct stat held{};
+  struct stat named{};
+  if (::fstat(directory_, &held) != 0 || (::stat(directory.c_str(), &named) != 0 && errno != ENOENT))
+    return lock_problem(directory, "cannot stat");
+  if (held.st_dev != named.st_dev || held.st_ino != named.st_ino)
     return runtime_failure(directory.string() + ": was replaced by another directory while it was being locked");
   return caf::none;
 }

@@ -1,7 +1,6 @@
 #include "synod/actors/node/storage/stored_commands.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/machine/layout.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -61,8 +60,6 @@ caf::expected<std::string> check_stored_commands(disk& files, const std::filesys
                                                  const machine_traits& machine, bool may_have_log) {
   auto path = data_directory / commands_file;
   auto stored = read_commands_file(files, path);
-  if (!stored && is_unreadable(stored.error())) // A bad block must not prevent the start. The next start may read the file.
-    return std::string{};
   if (!stored)
     return stored.error();
   auto versions = machine.supported_versions();

@@ -27,7 +27,6 @@ void file_conversion::check_space(time_point now) {
 }
 
 void file_conversion::on_started(time_point now) {
-  mark_rare<"replica: converts its database">();
   host_.log().info("replica: converting its database to the new file format; it serves no clients meanwhile");
   turns_.set_own(conversion_turns::stage::UNAVAILABLE, now);
 }

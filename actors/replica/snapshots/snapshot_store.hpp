@@ -123,6 +123,10 @@ public:
   caf::error returned_snapshot(slot_number slot_out) const {
     return returned_ && returned_->slot_out > slot_out ? returned_->failure : caf::error{};
   }
+  /// Returns the error of an unreadable snapshot that is ahead of `slot_out`, or no error.
+  caf::error unreadable_ahead(slot_number slot_out) const {
+    return has_unreadable() && unreadable_.back().slot_out > slot_out ? unreadable_.back().failure : caf::error{};
+  }
   bool has_unreadable() const { return !unreadable_.empty(); }
 
   /// Returns whether a snapshot could not be written, and no later one is complete.
@@ -190,7 +194,7 @@ private:
     return (kept_.empty() ? 0 : kept_.back().slot_out) < wanted_ && wanted_ <= slot_out;
   }
   bool is_reread_due(slot_number slot_out, time_point now) const {
-    return !unreadable_.empty() && unreadable_.back().slot_out > slot_out && (!reread_at_ || now >= *reread_at_);
+    return unreadable_ahead(slot_out) && (!reread_at_ || now >= *reread_at_);
   }
   void set_threshold();
   void drop_pins_before(time_point end);

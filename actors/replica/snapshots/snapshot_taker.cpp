@@ -129,6 +129,10 @@ void snapshot_taker::describe(status_entries& to) const {
     .gauge("snapshot bytes", in_bytes(local_.bytes()), "Size of the snapshots on disk")
     .gauge("snapshot bytes held", in_bytes(local_.held_bytes()), "Memory that the snapshot in progress retains")
     .gauge("max snapshot pause us", local_.max_stall(), "The longest step of a snapshot, during which commands waited");
+  if (auto failure = local_.unreadable_ahead(execution_.slot_out()))
+    to.problem("snapshot-unreadable", true,
+               "the replica of this node cannot read its snapshot, which may be intact: " + text_of(failure)
+                 + "; repair the storage, and the node continues by itself");
 }
 
 } // namespace synod

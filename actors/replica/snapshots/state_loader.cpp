@@ -177,7 +177,6 @@ state_loader::outcome state_loader::start_unreadable(const std::string& problem,
   failure_ = runtime_failure(problem);
   if (options_.is_alone)
     return is_starting_ ? outcome::failed : outcome::fatal;
-  mark_rare<"replica: starts with an unreadable database">();
   if (failed_reads_++ == 0)
     host_.log().error("replica: {}; trying again, and fetching the state of another replica if that fails; check the disk",
                       problem);

@@ -1,5 +1,6 @@
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/node/storage/stored_commands.hpp"
+#include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/machine/machine_traits.hpp"
 #include "synod/apps/simulation/world/simulated_disk.hpp"
 
@@ -24,8 +25,8 @@ TEST_CASE("a list of commands is replaced if it is damaged, but not if it is unr
   CHECK(!check_stored_commands(*files, "/data", machine, true)->empty());
   device.refuse_reads();
   auto replacement = check_stored_commands(*files, "/data", machine, true);
-  REQUIRE(replacement);
-  CHECK(replacement->empty());
+  REQUIRE(!replacement);
+  CHECK(is_unreadable(replacement.error()));
 }
 
 } // namespace synod::failed_reads_test
