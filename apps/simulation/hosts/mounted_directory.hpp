@@ -5,7 +5,7 @@
 
 namespace synod::simulation {
 
-/// A view in which the path of a real, empty directory stands for a directory of a simulated disk. All simulated hosts use the
+/// A view in which the path of a real, empty directory represents a directory of a simulated disk. All simulated hosts use the
 /// same paths, so only the real path shows to which host a call of the database's engine belongs.
 class mounted_directory final : public disk {
 public:
