@@ -1,11 +1,11 @@
 #include "synod/apps/sqlite/file_system.hpp"
 
-#include "synod/actors/role/disk_errors.hpp"
 #include "synod/apps/sqlite/checked_file.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
 #include <array>
+#include <cerrno>
 #include <new>
 #include <system_error>
 #include <utility>
@@ -107,7 +107,7 @@ int file_system::open(sqlite3_vfs* self, const char* path, sqlite3_file* file, i
 
 // Opening reads the file's metadata. Other causes, such as a lack of descriptors, are no faults of the disk.
 void file_system::on_failed_open(const char* path, int number) {
-  if (is_unreadable(file_error({}, number)))
+  if (number == EIO)
     report(path, "cannot open: " + std::generic_category().message(number), {.text = {}, .is_unreadable = true});
 }
 
