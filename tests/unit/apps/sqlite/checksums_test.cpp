@@ -129,12 +129,16 @@ TEST_CASE_FIXTURE(stored_rows, "the root of a new table may displace a page that
   CHECK(verify());
 }
 
-TEST_CASE_FIXTURE(stored_rows, "a table that is dropped in the transaction of its creation leaves no page without a checksum") {
+TEST_CASE("a table that is dropped in the transaction of its creation leaves no page without a checksum") {
+  sql_machine subject{{}, false}; // A small cache would write each page.
+  subject.at.rules = sqlite::first_rules_with_checksums;
+  REQUIRE(subject.write(large_rows) == "OK");
+  subject.commit();
   for (auto i = 0; i < 20; ++i)
     REQUIRE(subject.write(fmt::format("CREATE TABLE t{}(a)", i)) == "OK");
   REQUIRE(subject.write("DROP TABLE t; DROP TABLE t1; DROP TABLE t2") == "OK");
   subject.restart();
-  CHECK(verify());
+  CHECK(subject.storage().file_format()->verify(subject.directory.path(), {}));
   CHECK(subject.write("CREATE TABLE u(a); CREATE TABLE v(a); DROP TABLE t3; CREATE TABLE w(a)") == "OK");
 }
 
