@@ -30,6 +30,9 @@ struct raise_balances {
   int64_t amount;
 };
 struct sum_balances {};
+struct measure_text {
+  std::string key;
+};
 
 /// All simulated nodes have the newest rules. While this is set, their databases see those of release 1.1.
 bool hides_new_rules = false;
@@ -44,6 +47,7 @@ struct bank : sqlite::database {
   }
   int64_t apply(const raise_balances& x) { return execute("UPDATE accounts SET balance = balance + ?", x.amount); }
   int64_t query(const sum_balances&) const { return *row<int64_t>("SELECT sum(balance) FROM accounts"); }
+  int64_t query(const measure_text& x) const { return *row<int64_t>("SELECT length(text) FROM texts WHERE key = ?", x.key); }
 
   void enclose(step& at, bool is_write, const std::function<void()>& command) {
     step with_visible_rules{at.now, at.position, at.version, 0, no_notifications_, visible(at.rules)};
@@ -76,7 +80,11 @@ private:
 template <bool HidesNewRules>
 state_machine_definition bank_machine() {
   hides_new_rules = HidesNewRules;
-  return machine<bank>("bank").command<set_text>("set").command<raise_balances>("raise").command<sum_balances>("sum");
+  return machine<bank>("bank")
+    .command<set_text>("set")
+    .command<raise_balances>("raise")
+    .command<sum_balances>("sum")
+    .command<measure_text>("length");
 }
 
 // -- steps --------------------------------------------------------------------------
@@ -176,6 +184,7 @@ void checkpoint_fails(scripted_cluster& cluster) {
     host.disk().evict();
     restart_cleanly(cluster, victim);
     expect_everywhere(cluster, sum);
+    cluster.expect(victim, "length " + std::to_string(sum), "20000"); // This text has enlarged the file.
   }
   cluster.check(exports_of(cluster) == 0, "no replica has needed another state");
 }
