@@ -54,7 +54,7 @@ machine_traits machine::traits() {
     return list;
   }());
   return {.commands = specs,
-          .versions = version_range{1, hardened_version}, // 1 and 2 behave alike. A backup of 0.10.0 can have either number.
+          .versions = version_range{1, safe_defaults_version}, // 1 and 2 behave alike. A backup of 0.10.0 can have either.
           .needs_aligned_arguments = false,
           .transactions = this,
           .expiry = this,
@@ -69,8 +69,9 @@ machine_traits machine::traits() {
 void machine::begin_batch(context& at) {
   now_ = at.now;
   batch_ = at;
-  // A wrapper may have used the hardened version's number for itself, with release 1.0 and therefore under rules 1.
-  auto version = at.rules > 1 ? at.version : std::min<uint16_t>(at.version, hardened_version - 1);
+  // With an earlier release, and therefore under earlier rules, a wrapper may have used a later version's number for itself.
+  auto of_earlier_release = at.rules > 1 ? hardened_version : uint16_t{hardened_version - 1};
+  auto version = at.rules > 2 ? at.version : std::min(at.version, of_earlier_release);
   if (std::exchange(version_in_use_, version) != version)
     interpreter_.reset(); // The interpreter remembers the work of each compilation, which depends on the version.
   decided_seed_ = slot() * 48271;

@@ -37,6 +37,8 @@ public:
 
   /// From this version on, scripts pay for all their loops and buffers, and a wake-up names its key.
   static constexpr uint16_t hardened_version = 3;
+  /// The version of release 1.2.
+  static constexpr uint16_t safe_defaults_version = 4;
 
   /// Each command also removes as many expired keys as it has added deadlines, so that removal keeps up with any load.
   static constexpr auto& expiries_per_batch = shrinkable<"store: expiries per batch", 256, 1, affects::results>();
@@ -82,6 +84,7 @@ public:
   uint64_t session() const { return session_; }
   uint16_t version_in_use() const { return version_in_use_; }
   bool is_hardened() const { return version_in_use_ >= hardened_version; }
+  bool has_safe_defaults() const { return version_in_use_ >= safe_defaults_version; }
   const limits& bounds() const { return limits_; }
   limits& bounds() { return limits_; }
   /// Throws `refusal` if a value or element must not have this size.

@@ -30,7 +30,7 @@ TEST_CASE("a script's result and work depend neither on earlier scripts nor on a
 // These numbers decide where a script stops. A change needs a new version of the state machine.
 TEST_CASE_FIXTURE(scripts_fixture, "results and work are the same with every compiler, release of Debian and CPU") {
   auto work = 0;
-  SUBCASE("version 3") {
+  SUBCASE("the newest version") {
     work = 3801387;
   }
   SUBCASE("version 1") {

@@ -61,7 +61,7 @@ struct key_value_fixture {
     subject.begin_batch(context);
   }
 
-  machine_context context{.version = redis::machine::hardened_version, .rules = rules_versions.newest};
+  machine_context context{.version = redis::machine::safe_defaults_version, .rules = rules_versions.newest};
   redis::machine subject{{1000, 1 << 20}, 1};
 };
 
