@@ -24,6 +24,8 @@ struct Open {
   keepResults @1 :Bool;      # store recent replies in the replicated state, so that the client can retry at another replica
   replaces @2 :UInt64;       # the client's previous session, or 0. That session is closed in the same step, so that its
                              # commands in flight cannot be performed after commands of the new session.
+  skippedFrom @3 :UInt64;    # the cid from which a fence has skipped that session's commands, or 0. The new session repeats
+                             # them, so a restore from logs must leave them out.
 }
 
 struct Commands {
@@ -39,8 +41,9 @@ struct Request {
     open @0 :Open;
     commands @1 :Commands;
     configuration @2 :Configuration; # the next configuration; skipped if its number is already used
-    close @3 :UInt64;        # closes this session; only the proposing replica requests it, when a gateway is silent
+    close @3 :UInt64;        # closes this session; only replicas request it, when a gateway is silent
   }
+  onlyFences @4 :Bool;       # for `close`, from rules 3 on: the session stays open, but all its further commands are skipped
 }
 
 struct Alive {
@@ -52,6 +55,7 @@ struct Alive {
   wantsOwners @3 :Bool;      # the gateway's replica sends SessionOwners now, and after each change until the next Alive
   evicted @4 :UInt32;        # the proposing replica closes the sessions of this node's gateway at once; or 0
   closedStreams @5 :List(UInt32); # of Query.streams: the gateway's replica stops their parallel queries, and replies with errors
+  repeatedBytes @6 :UInt32;  # of the commands that the gateway is sending again after a fence; they postpone the next fence
 }
 
 struct SessionOwners {
@@ -151,6 +155,7 @@ struct CommandReplies {
   ackOffset @6 :UInt64;      # flow control; the client returns it in Received
   reason @7 :Text;           # the error for the client, with its code; empty if the replica's queue is full
   commandTime @8 :UInt16;    # mean microseconds for performing one of the commands; saturates; 0 if short or unknown
+  fenced @9 :Bool;           # with `refused`: a fence skips all commands from `firstCid` on, so the next session may repeat them
 }
 
 struct QueryReplies {

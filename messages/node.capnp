@@ -157,6 +157,25 @@ struct Health {
   workingReplicas @23 :List(UInt32); # their late answers say nothing about their distance
   memorySettings @24 :List(Facts.ReplicaFacts.MemorySetting); # of this node's replica
   leaderBallot @25 :import "paxos.capnp".Ballot; # of `leader`; null from release 1.0
+  raise @26 :RaiseReport;    # only together with `round`; null from release 1.1
+}
+
+struct RaiseReport {
+  # Whether a node agrees that the version rises by itself (automatic_raise.hpp).
+  rules @0 :UInt16;          # with `machineVersion`: the version to which this release rises
+  machineVersion @1 :UInt16; # 0 for a user's state machine
+  waitSeconds @2 :UInt32;    # until the node has run this release for a day
+  isHeld @3 :Bool;           # by the option hold-version
+  risk @4 :Text;             # why the raise might fail commands that work now; empty if the node has seen no reason
+}
+
+struct ReleaseStart {
+  # The content of the file release in a data directory.
+  rules @0 :UInt16;          # as in RaiseReport
+  machineVersion @1 :UInt16;
+  incarnation @2 :UInt32;    # of the latest start of this release; a gap shows that another release has run
+  time @3 :Int64;            # of its first start, in milliseconds since 1970
+  risk @4 :Text;             # as in RaiseReport
 }
 
 struct ProbeRound {

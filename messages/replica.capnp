@@ -52,6 +52,7 @@ struct Performed {
   engineVersion @15 :UInt32;
   memorySettings @16 :List(Facts.ReplicaFacts.MemorySetting); # up to a second old
   leaderBallot @17 :import "paxos.capnp".Ballot; # of `leader`; null from release 1.0
+  raiseRisk @18 :Text;       # why the newest version might fail commands that work now; usually empty
 }
 
 struct Raise {

@@ -52,6 +52,7 @@ struct SnapshotSessions {
     used @3 :Int64;          # log time of the last use
     keepResults @4 :Bool;
     results @5 :List(Result);
+    isFenced @6 :Bool;       # all further commands are skipped
   }
   struct Result {
     cid @0 :UInt64;

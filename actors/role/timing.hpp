@@ -60,7 +60,11 @@ struct timing {
   /// Returns the silence after which a node is lost. The replicas then close its gateway's session. TCP resends after 0.2,
   /// 0.6, 1.4 and 3 s, so the default covers an outage of 1.2 s.
   constexpr milliseconds node_silence() const { return std::max(2 * min_timeout, 10 * probe_interval); }
-  /// Returns the least timeout after which a Redis client may give up, and write through another node. A session survives an
+  /// The silence after which the replicas fence a gateway's session. A mistake costs only two slots, so this time is fixed.
+  static constexpr milliseconds fence_silence = 2 * probe_interval;
+  /// A client with a timeout of 1 s may have given up a command that has waited this long. The rest covers timers and the link.
+  static constexpr milliseconds max_command_wait{800};
+  /// Returns the time after which not even TCP's retransmissions can bring a command to effect. A session survives an
   /// outage of up to `node_silence`, plus 0.5 s for the rounds and the closing. TCP doubles its pauses, so it resends a command
   /// at most twice that time plus its first pause after the first attempt. That pause is below 1 s on a working network.
   constexpr milliseconds client_timeout() const { return 2 * (node_silence() + milliseconds{500}) + milliseconds{1000}; }
