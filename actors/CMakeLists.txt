@@ -35,7 +35,7 @@ synod_headers(synod library/embedding backup_files.hpp cluster_options.hpp conne
 synod_headers(synod library/roles client_connection.hpp export_file.hpp learner.hpp role.hpp role_of.hpp
   handler_errors.hpp interceptor.hpp relay.hpp standard_types.hpp stored.hpp)
 synod_headers(synod node/process built_in.hpp)
-synod_headers(synod role cluster.hpp definition.hpp digest.hpp disk.hpp environment.hpp events.hpp leader_info.hpp
+synod_headers(synod role cluster.hpp definition.hpp digest.hpp disk.hpp environment.hpp events.hpp leader_info.hpp memory_budget.hpp
   machine_definition.hpp options.hpp paxos_event.hpp paxos_hooks.hpp progress.hpp registry.hpp remote_actors.hpp sockets.hpp
   storage_format.hpp timing.hpp user_table.hpp)
 synod_headers(synod role/diagnostics check_invariant.hpp log_throttle.hpp loop_activity.hpp never_destroyed.hpp simulator_hooks.hpp)

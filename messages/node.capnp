@@ -44,6 +44,7 @@ struct Hello {
     description @0 :Text;    # name, arity and kind
     since @1 :UInt16;        # the version of the state machine that introduced the command
   }
+  memoryBytes @25 :UInt64;   # the sender's part of the memory (cluster.hpp); 0 if it is unknown, as from release 1.1
   layout @23 :Text;          # the types of the state machine (actors/role/machine/layout.hpp); may be empty
   # A node also returns its Hello for `get_atom`. Only that reply has the following fields.
   standing @20 :Standing;    # unless running, the Hello has only the sender's description and its settings
@@ -158,6 +159,7 @@ struct Health {
   memorySettings @24 :List(Facts.ReplicaFacts.MemorySetting); # of this node's replica
   leaderBallot @25 :import "paxos.capnp".Ballot; # of `leader`; null from release 1.0
   raise @26 :RaiseReport;    # only together with `round`; null from release 1.1
+  dataBytes @27 :UInt64;     # as in Performed
 }
 
 struct RaiseReport {

@@ -25,6 +25,7 @@ struct Batch {
   engineVersion @8 :UInt32;
   hashKeyLow @9 :UInt64;     # with `hashKeyHigh`: the cluster's hash_key (hash_key.hpp); counts only in its first batch
   hashKeyHigh @10 :UInt64;
+  memoryBytes @11 :UInt64;   # of the smallest voting replica, while a restored cluster gets its members; otherwise 0
   enum Comparison {
     none @0;
     routine @1;

@@ -53,6 +53,7 @@ struct Performed {
   memorySettings @16 :List(Facts.ReplicaFacts.MemorySetting); # up to a second old
   leaderBallot @17 :import "paxos.capnp".Ballot; # of `leader`; null from release 1.0
   raiseRisk @18 :Text;       # why the newest version might fail commands that work now; usually empty
+  dataBytes @19 :UInt64;     # the size of the state in memory, up to a second old; 0 if it is unknown
 }
 
 struct Raise {

@@ -46,6 +46,7 @@ struct peer {
   cluster_version newest{};  ///< the newest version that the node supports; not set for a node of this process
   engine_version engine = 0; ///< of the node's state machine; likewise
   std::string node_name{};
+  uint64_t voter_memory_bytes = 0; ///< `cluster::memory_bytes` of a node with an acceptor, or else 0
 
   /// Returns this message with a typed handle, or `nullopt` if it concerns another role than the built-in one for `Handle`.
   template <class Handle>

@@ -3,6 +3,7 @@
 
 #include "synod/actors/replica/comparison/comparison_schedule.hpp"
 #include "synod/actors/replica/log_clock.hpp"
+#include "synod/actors/replica/restored_memory.hpp"
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/events.hpp"
 #include "synod/actors/role/machine/first_engine.hpp"
@@ -22,7 +23,8 @@ namespace synod {
 /// The same holds for the engine. A new cluster chooses that of a majority of its replicas, because those with another one will
 /// stop. Until then, batches have no engine, and the replica holds all writes back. A membership change still works.
 ///
-/// The first batch also has a random `hash_key`, if the state machine wants one.
+/// The first batch also has a random `hash_key`, if the state machine wants one. The first batches after a restore have
+/// the `restored_memory`.
 ///
 /// Bound: one entry for each connected replica.
 class batch_stamps {
@@ -36,15 +38,23 @@ public:
     bool needs_batch; ///< even an empty one
     engine_choice engine{};
     hash_key key_for_hashes{};
+    uint64_t memory_bytes = 0;
   };
 
   /// `state`, `clock` and `schedule` must outlive this object. This release supports the versions up to `newest`.
   batch_stamps(const replicated_state& state, log_clock& clock, comparison_schedule& schedule, cluster_version newest,
-               std::function<uint64_t()> random, event_reporter events = {})
-    : state_{state}, schedule_{schedule}, events_{events}, clock_{clock}, newest_{newest}, random_{std::move(random)} {}
+               std::function<uint64_t()> random, event_reporter events = {}, restored_memory memory = {})
+    : state_{state},
+      schedule_{schedule},
+      events_{events},
+      clock_{clock},
+      newest_{newest},
+      random_{std::move(random)},
+      memory_{memory} {}
 
   /// Stores what the replica of `node` supports. A version that is not set removes the entry.
-  void on_peer(node_id node, cluster_version newest, engine_version engine = 0) {
+  void on_peer(node_id node, cluster_version newest, engine_version engine = 0, uint64_t voter_memory_bytes = 0) {
+    memory_.on_voter(voter_memory_bytes);
     if (newest.is_set())
       peers_[node] = {newest, engine};
     else
@@ -64,13 +74,16 @@ public:
     if (!time)
       return std::nullopt;
     auto deadline = batches_in_flight == 0 ? state_.machine.next_deadline() : std::nullopt;
-    auto is_requested = raise_.is_set() || requested_engine_.number != 0;
+    auto memory_bytes = memory_.for_batch(state_.members);
+    auto is_requested =
+      raise_.is_set() || requested_engine_.number != 0 || (memory_bytes != 0 && memory_bytes != proposed_memory_bytes_);
     return stamp{*time,
                  next_version(),
                  schedule_.next(snapshot_is_near, now),
                  (deadline && *deadline <= *time) || is_requested || schedule_.needs_batch(now),
                  next_engine().value_or(engine_choice{}),
-                 !state_.version.is_set() && state_.machine.traits().hashing ? hash_key::draw(random_) : hash_key{}};
+                 !state_.version.is_set() && state_.machine.traits().hashing ? hash_key::draw(random_) : hash_key{},
+                 memory_bytes};
   }
 
   /// Returns whether writes must wait for the choice of the engine.
@@ -78,6 +91,7 @@ public:
 
   void on_proposed(const stamp& used, time_point now) {
     forget_raise();
+    proposed_memory_bytes_ = used.memory_bytes;
     if (used.comparison != comparison_schedule::mark::NONE)
       schedule_.on_proposed(now);
   }
@@ -139,6 +153,8 @@ private:
   log_clock& clock_;
   cluster_version newest_;
   std::function<uint64_t()> random_;
+  restored_memory memory_;
+  uint64_t proposed_memory_bytes_ = 0;
   cluster_version raise_;
   engine_choice requested_engine_;
   std::map<node_id, peer_release> peers_;

@@ -30,6 +30,7 @@ void memory_watch::check_settings(const memory_demand& demand) {
   auto limit = demand.settings.empty() ? std::nullopt : host_.memory_limit();
   checked_ = limit ? demand.settings : std::vector<memory_demand::setting>{};
   checked_limit_ = limit.value_or(0);
+  data_bytes_ = demand.data_bytes;
   for (auto& [name, bytes, max_percent] : checked_) {
     if (auto max_bytes = percent_of(checked_limit_, max_percent); bytes > max_bytes) {
       auto text = fmt::format("{} is {} MiB, but the memory limit of {} MiB allows only {} MiB", name, bytes >> 20,
@@ -55,7 +56,8 @@ void memory_watch::describe(const memory_demand& demand, uint64_t snapshot_bytes
   write(demand.settings, *limit, facts);
 }
 
-void memory_watch::write_settings(schema::Performed::Builder to) const {
+void memory_watch::write_settings(uint64_t snapshot_bytes, schema::Performed::Builder to) const {
+  to.setDataBytes(data_bytes_.value_or(snapshot_bytes));
   if (!checked_.empty())
     write(checked_, checked_limit_, to);
 }

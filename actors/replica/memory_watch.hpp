@@ -16,8 +16,8 @@ public:
 
   /// Warns of each setting that is too high. Logs again only after the setting or the limit has changed.
   void check_settings(const memory_demand& demand);
-  /// Writes the settings as `check_settings` has last seen them.
-  void write_settings(schema::Performed::Builder to) const;
+  /// Writes the settings and the size of the data as `check_settings` has last seen them.
+  void write_settings(uint64_t snapshot_bytes, schema::Performed::Builder to) const;
   /// Adds the problem `memory-low`, and the highest values that fit. `snapshot_bytes` is the size of the latest snapshot.
   void describe(const memory_demand& demand, uint64_t snapshot_bytes, status_entries& to,
                 schema::ReplicaFacts::Builder facts) const;
@@ -27,6 +27,7 @@ private:
   std::map<std::string, std::string> warnings_; // by setting
   std::vector<memory_demand::setting> checked_; // empty if the limit is unknown
   uint64_t checked_limit_ = 0;
+  std::optional<uint64_t> data_bytes_;
 };
 
 } // namespace synod

@@ -20,7 +20,7 @@ constexpr std::chrono::milliseconds first_proposal_pause{300}; // until the remi
 constexpr std::chrono::milliseconds last_proposal_pause{1200};
 
 // Estimated overhead of a message, in addition to its requests.
-constexpr size_t pvalue_bytes = 128;
+constexpr size_t pvalue_bytes = 136;
 constexpr size_t pointer_bytes = 8;
 
 } // namespace
@@ -101,6 +101,7 @@ message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, 
   current.version.write(value);
   current.engine.write(value);
   current.key_for_hashes.write(value);
+  value.setMemoryBytes(current.memory_bytes);
   value.setComparison(current.comparison);
   auto list = value.initRequests(static_cast<unsigned>(batch.size()));
   for (unsigned i = 0; i < list.size(); ++i)

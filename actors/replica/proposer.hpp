@@ -46,6 +46,7 @@ public:
     cluster_version version = {1, 1}; ///< of the batch
     engine_choice engine{};
     hash_key key_for_hashes{};
+    uint64_t memory_bytes = 0;
     schema::Batch::Comparison comparison = schema::Batch::Comparison::NONE;
     bool should_fill_window = false; ///< with no-ops, if requests are lacking
   };

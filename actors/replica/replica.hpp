@@ -76,6 +76,7 @@ public:
     bool awaits_acceptor = false;                    ///< see `cluster::awaits_acceptor`
     std::chrono::milliseconds command_time_limit{0}; ///< 0: none
     key_group group{};
+    restored_memory memory_after_restore{};
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.
     decisions::limits decision_limits() const { return {std::max(2 * window, min_slots_ahead), waiting_limit_bytes}; }
@@ -283,7 +284,8 @@ private:
                        comparison_schedule_,
                        execution_->state().newest_version(),
                        [this] { return environment_->random(); },
-                       events_};
+                       events_,
+                       options_.memory_after_restore};
   read_rounds read_rounds_{execution_->members(), options_.waiting_limit_bytes};
   read_service reads_{*environment_, read_rounds_, *execution_, runner_, comparison_.digests(), outbox_};
   catch_up catch_up_{execution_->members(), options_.window, options_.node, events_};

@@ -417,7 +417,7 @@ void replica::on_peer(const peer& change) {
     if (change.handle && !change.newest.is_set())
       stamps_.on_local_peer(change.node);
     else
-      stamps_.on_peer(change.node, change.newest, change.engine);
+      stamps_.on_peer(change.node, change.newest, change.engine, change.voter_memory_bytes);
     replicas_.renew(*other);
     comparison_.on_peer(change.node);
     snapshots_.on_peer(change.node);
@@ -499,7 +499,7 @@ message<schema::Performed> replica::progress_report() const {
   performed->setDisksAreFull(leader_.refuses_writes(now));
   performed->setAwaitsAcceptor(request_service_.awaits_acceptor());
   performed->setMachineIsFull(execution_->state().machine.is_full());
-  progress_.memory().write_settings(*performed);
+  progress_.memory().write_settings(snapshots_.background().has_storage() ? 0 : snapshots_.files().latest_bytes(), *performed);
   return performed.finish();
 }
 

@@ -16,6 +16,9 @@ replica::options replica_options(const role_context& context) {
   auto file_options = config.ignored_machine_options;
   for (auto& name : config.machine_options.first_values())
     file_options.try_emplace(name, config.machine_options.number(name));
+  std::erase_if(file_options, [&](auto& option) { return !config.machine_options.is_given(option.first); });
+  // A single node stays the only acceptor for good, and a later start must not lower its limits.
+  auto is_restoring = config.awaits_acceptor || (config.acceptors_after_restore == 1 && context.self.incarnation == 1);
   return {{.window = static_cast<uint64_t>(own.number("window")),
            .batch_limit_bytes = own.bytes("batch-limit"),
            .batch_limit_requests = static_cast<size_t>(own.number("batch-count"))},
@@ -41,7 +44,8 @@ replica::options replica_options(const role_context& context) {
           config.members().latest().replicas().size() == 1,
           config.awaits_acceptor,
           own.duration("command-time-limit"),
-          config.own_group()};
+          config.own_group(),
+          is_restoring ? restored_memory{config.memory_bytes, config.acceptors_after_restore} : restored_memory{}};
 }
 
 caf::expected<replica::recovered> recover_replica(environment& here, const replica::options& options) {

@@ -97,6 +97,8 @@ struct cluster {
   unsigned group_count = 1;       ///< the key `groups`
   std::optional<unsigned> group;  ///< set if this cluster is one of those groups (node/config/groups.hpp)
   unsigned groups_in_process = 1; ///< the groups that share the memory and the open files of this process
+  /// This node's part of the memory at its start, from which default limits follow. 0 if it is unknown, as in a cluster file.
+  uint64_t memory_bytes = 0;
 
   uint64_t id = 0; ///< random, from the bootstrap or a restore; 0 in a cluster file
   /// The configurations that the node knew when it started. Empty in a cluster file.
@@ -106,6 +108,8 @@ struct cluster {
   configurations first_members;
   /// This node was restored, has been the only acceptor since, and its cluster file names further ones.
   bool awaits_acceptor = false;
+  /// The number of acceptors in the cluster file, if this node was restored and has been the only one since. Otherwise 0.
+  size_t acceptors_after_restore = 0;
 
   std::map<std::string, option_values> role_options;
   option_values machine_options;

@@ -49,7 +49,20 @@ option_values::option_values(const std::vector<option_spec>& specs) {
     values_[spec.name] = std::move(value);
     if (spec.is_first_value)
       first_values_.push_back(spec.name);
+    if (spec.default_for_memory)
+      defaults_for_memory_[spec.name] = spec.default_for_memory;
   }
+}
+
+void option_values::set(const std::string& name, std::variant<int64_t, std::string> value) {
+  values_[name] = std::move(value);
+  given_.insert(name);
+}
+
+void option_values::fit_into(uint64_t memory_bytes) {
+  for (auto& [name, default_for] : defaults_for_memory_)
+    if (memory_bytes > 0 && !is_given(name))
+      adopt(name, static_cast<int64_t>(default_for(memory_bytes)));
 }
 
 std::optional<std::string> option_values::parse(const option_spec& spec, const std::string& text,

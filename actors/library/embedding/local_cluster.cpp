@@ -3,6 +3,7 @@
 #include "synod/actors/library/embedding/embedding.hpp"
 #include "synod/actors/library/embedding/local_directories.hpp"
 #include "synod/actors/node/config/groups.hpp"
+#include "synod/actors/node/process/memory_limits.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
 
 #include <deque>
@@ -24,6 +25,7 @@ basic_local_cluster::basic_local_cluster(const registry* known, const basic_mach
     report_crashing_commands();
   if (options.data_directory.empty())
     process_->own_directory(options.data_directory = make_temporary_directory("synod-local"));
+  config.memory_bytes = memory_limits{}.part_of(config, nullptr);
   try {
     // During `exit`, the main thread has lost its buffer for writes.
     run_in_own_thread([&] { prepare_directories(config, options.data_directory); });

@@ -8,6 +8,7 @@
 #include "synod/actors/node/command_line/terminal_progress.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/logging/logging.hpp"
+#include "synod/actors/node/process/memory_limits.hpp"
 #include "synod/actors/node/restore/surviving_databases.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
@@ -107,6 +108,7 @@ basic_node::basic_node(const registry* known, const basic_machine* described, no
     std::_Exit(export_state(process_->known(), config, options.data_directory));
   if (options.handles_crashes)
     report_crashing_commands();
+  config.memory_bytes = memory_limits{}.part_of(config, connects_ ? config.find(name_) : nullptr);
   if (hooks && hooks->adjust)
     hooks->adjust(config);
   if (options.on_leader)

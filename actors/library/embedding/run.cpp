@@ -12,7 +12,6 @@
 #include "synod/actors/node/health/crash_count.hpp"
 #include "synod/actors/node/logging/logging.hpp"
 #include "synod/actors/node/logging/service_manager.hpp"
-#include "synod/actors/node/process/memory_limits.hpp"
 #include "synod/actors/node/process/process.hpp"
 #include "synod/actors/node/storage/group_directories.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
@@ -283,15 +282,6 @@ void print_dev_banner(const registry& known, const process& running, const clust
   std::cout << "Ctrl-C stops the cluster. The option --log-level=info shows what the nodes do." << std::endl;
 }
 
-/// Lowers the default limits of the store to the memory of this process. Each replica would otherwise warn on most laptops.
-void fit_into_memory(cluster& config) {
-  auto mebibytes = static_cast<int64_t>((memory_limits{}.lowest().value_or(UINT64_MAX) >> 20) / config.nodes.size());
-  auto& options = config.machine_options;
-  for (auto [name, divisor] : {std::pair{"store-limit", 3}, {"script-memory", 7}})
-    if (std::ranges::contains(options.first_values(), name))
-      options.set(name, std::min(options.number(name), std::max<int64_t>(1, mebibytes / divisor) << 20));
-}
-
 /// Lets a container publish the ports for clients. Sentinel still names their loopback addresses, which then work on the host.
 void listen_on_every_address(cluster& config) {
   for (auto& node : config.nodes)
@@ -503,8 +493,6 @@ int run_dev(const registry& known, int argc, char** argv) try {
     return report_error(config.error());
   const auto file = *config;
   *config = selected_group(file, options.group);
-  if (options.config_file.empty())
-    fit_into_memory(*config);
   if (options.in_container)
     listen_on_every_address(*config);
   auto waited_for = block_signals(on_hangup::stop); // The terminal was closed.

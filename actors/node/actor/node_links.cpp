@@ -150,8 +150,9 @@ bool node_links::link_up(const handle& actor, schema::Hello::Reader hello, const
   if (members_.last_report() && !members_.known().is_member(options_.self))
     actor_.send(caf::actor_cast<node_actor>(actor), members_.last_report());
   auto& up = *links_.connection_to(other);
+  auto voter_memory_bytes = std::ranges::contains(up.roles, "acceptor") ? hello.getMemoryBytes() : 0;
   for (size_t i = 0; i < up.roles.size() && i < roles.size(); ++i)
-    owner_.on_peer({other, up.roles[i], roles[i], up.newest, up.engine, hello.getNode().cStr()});
+    owner_.on_peer({other, up.roles[i], roles[i], up.newest, up.engine, hello.getNode().cStr(), voter_memory_bytes});
   return true;
 }
 

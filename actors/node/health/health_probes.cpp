@@ -399,6 +399,7 @@ void health_probes::write_health(schema::Health::Builder health, const configura
     health.setSlotOut(local->second.report->getBelow());
     health.setCondition(local->second.condition);
     health.setLagMs(local->second.lag_ms);
+    health.setDataBytes(local->second.report->getDataBytes());
     if (local->second.report->hasMemorySettings())
       health.setMemorySettings(local->second.report->getMemorySettings());
   }

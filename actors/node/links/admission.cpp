@@ -3,6 +3,7 @@
 #include "synod/actors/node/links/hello_exchange.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
+#include "synod/actors/role/machine/machine_traits.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -78,6 +79,7 @@ std::optional<initial_cluster> admission::try_to_bootstrap(const answers& all) {
     for (auto role : hello->getRoles())
       peer.roles.emplace_back(role.cStr());
     round_[peer.name] = peer;
+    memory_bytes_[peer.name] = hello->getMemoryBytes();
   }
   if (round_.size() < all.size())
     return std::nullopt;
@@ -96,7 +98,23 @@ std::optional<initial_cluster> admission::try_to_bootstrap(const answers& all) {
       return std::nullopt;
     }
   }
+  bootstrapped.machine_options.fit_into(smallest_memory(bootstrapped));
   return initial_cluster{own_.random | 1, bootstrapped.members(), shared_settings_of(bootstrapped)};
+}
+
+/// Returns the lowest memory of the replicas that vote, or of all replicas if none does. Returns 0 unless all nodes know theirs,
+/// because a node of release 1.1 would not pass all first values on.
+uint64_t admission::smallest_memory(const cluster& bootstrapped) const {
+  auto has_voter =
+    std::ranges::any_of(bootstrapped.nodes, [](auto& node) { return node.has("replica") && node.has("acceptor"); });
+  uint64_t smallest = UINT64_MAX;
+  for (auto& node : bootstrapped.nodes) {
+    auto reported = memory_bytes_.find(node.name);
+    auto bytes = reported == memory_bytes_.end() ? own_.file.memory_bytes : reported->second;
+    if (bytes == 0 || (node.has("replica") && (node.has("acceptor") || !has_voter)))
+      smallest = std::min(smallest, bytes);
+  }
+  return smallest;
 }
 
 // -- joining ------------------------------------------------------------------
@@ -143,6 +161,18 @@ std::optional<std::string> admission::check_serving(schema::Hello::Reader hello,
   return std::nullopt;
 }
 
+/// Returns why this node cannot hold the sender's data, or `nullopt`. A node with about the sender's memory always may, or a
+/// cluster that is too full could not replace a member.
+std::optional<std::string> admission::check_memory(schema::Hello::Reader hello) const {
+  auto own_bytes = own_.file.memory_bytes, data_bytes = hello.getHealth().getDataBytes();
+  auto capacity_bytes = own_bytes / 100 * memory_demand::data_percent;
+  if (!self().has("replica") || own_bytes == 0 || data_bytes <= capacity_bytes || own_bytes >= hello.getMemoryBytes() / 20 * 19)
+    return std::nullopt;
+  return fmt::format("waiting, because the cluster has {} MiB of data, and this node's memory of {} MiB holds only {} MiB; "
+                     "restart it with more memory, or delete data",
+                     data_bytes >> 20, own_bytes >> 20, capacity_bytes >> 20);
+}
+
 std::optional<initial_cluster> admission::try_to_join(const answers& all) {
   auto running = select(all, &admission::check_running,
                         own_.is_unreadable
@@ -169,6 +199,11 @@ std::optional<initial_cluster> admission::try_to_join(const answers& all) {
       waits_for_ = {best->getNode().cStr(), hello->getNode().cStr()};
       reason_ = fmt::format("waiting, because nodes {} and {} belong to different clusters; stop the nodes of one cluster",
                             waits_for_[0], waits_for_[1]);
+      return std::nullopt;
+    }
+    if (auto too_small = check_memory(*hello)) {
+      waits_for_ = {};
+      reason_ = *too_small;
       return std::nullopt;
     }
     if (configuration_number_of(*hello) > configuration_number_of(*best))

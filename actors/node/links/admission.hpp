@@ -21,6 +21,9 @@ struct initial_cluster {
 /// - The file's first Paxos node bootstraps a cluster once all others have answered "empty" in two rounds, with the same ids.
 ///   They were then all empty at one moment. After a single round, or with a majority, another cluster may exist.
 ///   A node answers "empty" only with auto-bootstrap, or while synod-ctl init permits it, because its volume may just be missing.
+/// - The default limits of a new cluster follow from the memory of its smallest voting replica. A replica that cannot hold the
+/// data
+///   of a running cluster waits.
 /// - A node with an unusable directory never answers "empty". It enters its own cluster again once a member serves without it.
 class admission {
 public:
@@ -70,13 +73,16 @@ private:
   std::optional<initial_cluster> try_to_join(const answers& all);
   std::vector<message<schema::Hello>> select(const answers& all, peer_check check, std::string goal);
   std::optional<std::string> check_empty(schema::Hello::Reader hello) const;
+  std::optional<std::string> check_memory(schema::Hello::Reader hello) const;
+  uint64_t smallest_memory(const cluster& bootstrapped) const;
   std::optional<std::string> check_running(schema::Hello::Reader hello) const;
   std::optional<std::string> check_serving(schema::Hello::Reader hello, const configurations& members) const;
 
   applicant own_;
   bool is_permitted_ = false;
-  std::map<std::string, member> first_round_; // complete or empty
-  std::map<std::string, member> round_;       // the empty peers so far; a round may take several polls
+  std::map<std::string, member> first_round_;    // complete or empty
+  std::map<std::string, member> round_;          // the empty peers so far; a round may take several polls
+  std::map<std::string, uint64_t> memory_bytes_; // of the empty peers
   std::string reason_ = "waiting for the answers of the other nodes";
   std::vector<std::string> waits_for_;
 };

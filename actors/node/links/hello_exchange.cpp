@@ -63,6 +63,7 @@ void write_sender(const cluster& config, const node_description& self, schema::H
   to.setId(self.id);
   to.setHost(self.address.host);
   to.setPort(self.address.port);
+  to.setMemoryBytes(config.memory_bytes);
 }
 
 void write_roles(const std::vector<std::string>& roles, schema::Hello::Builder to) {

@@ -1,5 +1,7 @@
 #include "synod/actors/node/process/memory_limits.hpp"
 
+#include <sys/sysinfo.h>
+
 #include <algorithm>
 #include <fstream>
 #include <iterator>
@@ -66,14 +68,41 @@ void memory_limits::mount::add_limits(const std::filesystem::path& own_cgroup, s
     all.push_back(number_in_file(directory / "memory.stat", "hierarchical_memory_limit "));
 }
 
+/// Prefers the file, because it has the limit of an LXC container. systemd's `ProcSubset=pid` hides it.
+uint64_t memory_limits::of_host() const {
+  auto bytes = number_in_file(root_ / "proc/meminfo", "MemTotal:") << 10;
+  if (struct sysinfo host{}; bytes == 0 && root_ == "/" && ::sysinfo(&host) == 0)
+    return uint64_t{host.totalram} * host.mem_unit;
+  return bytes;
+}
+
 std::optional<uint64_t> memory_limits::lowest() const {
-  std::vector<uint64_t> all{number_in_file(root_ / "proc/meminfo", "MemTotal:") << 10};
+  return lowest_of(of_host(), 1);
+}
+
+uint64_t memory_limits::part_of(const cluster& config, const node_description* self) const {
+  auto is_neighbor = [self](const node_description& node) {
+    auto& host = node.address.host;
+    return node.has("replica") && (!self || host == self->address.host || (is_loopback(host) && is_loopback(self->address.host)));
+  };
+  auto replicas = std::max<uint64_t>(1, static_cast<uint64_t>(std::ranges::count_if(config.nodes, is_neighbor)));
+  uint64_t groups = config.groups_in_process;
+  if (self && config.group) // Other processes may run the node's other groups.
+    groups = self->groups.empty() ? config.group_count : self->groups.size();
+  return lowest_of(of_host() / replicas / groups, (self ? 1 : replicas) * config.groups_in_process).value_or(0);
+}
+
+std::optional<uint64_t> memory_limits::lowest_of(uint64_t host_bytes, uint64_t parts_of_cgroup) const {
+  std::vector<uint64_t> all;
   std::ifstream in{root_ / "proc/self/cgroup"};
   for (std::string id, controllers, own;
        std::getline(in, id, ':') && std::getline(in, controllers, ':') && std::getline(in, own);)
     for (auto& mounted : mounts_)
       if (mounted.is_v2 ? controllers.empty() : has_memory_controller(controllers))
         mounted.add_limits(own, all);
+  for (auto& bytes : all)
+    bytes /= parts_of_cgroup;
+  all.push_back(host_bytes);
   std::erase(all, uint64_t{0});
   return all.empty() ? std::nullopt : std::optional{std::ranges::min(all)};
 }

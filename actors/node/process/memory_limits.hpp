@@ -1,6 +1,8 @@
 // Finds how much memory the kernel grants to this process.
 #pragma once
 
+#include "synod/actors/role/cluster.hpp"
+
 #include <cstdint>
 #include <filesystem>
 #include <optional>
@@ -17,6 +19,9 @@ public:
 
   /// Returns the lowest limit in bytes, or `nullopt` if none is readable. Each call reads the files again. Thread-safe.
   std::optional<uint64_t> lowest() const;
+  /// Returns the value for `cluster::memory_bytes`. The replicas of one process share its cgroup, and those of one host share its
+  /// memory. `self` is null if all nodes of `config` run in this process.
+  uint64_t part_of(const cluster& config, const node_description* self) const;
 
 private:
   struct mount {
@@ -26,6 +31,9 @@ private:
 
     void add_limits(const std::filesystem::path& own_cgroup, std::vector<uint64_t>& all) const;
   };
+
+  uint64_t of_host() const;
+  std::optional<uint64_t> lowest_of(uint64_t host_bytes, uint64_t parts_of_cgroup) const;
 
   std::filesystem::path root_;
   std::vector<mount> mounts_;

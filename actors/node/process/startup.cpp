@@ -71,6 +71,8 @@ cluster startup::file_with(node_id id, uint64_t cluster_id, const std::string& s
     if (node.name == name_ || node.id == id) // Another node's id is only a placeholder, and must not hide this node.
       node.id = node.name == name_ ? id : ~id;
   adopt_first_values(file, shared_settings);
+  for (auto& [role, options] : file.role_options)
+    options.fit_into(file.memory_bytes);
   return file;
 }
 

@@ -165,7 +165,8 @@ cluster membership::now(const cluster& file, node_id self) const {
   auto current = file;
   current.decided = all_;
   current.first_members = initial_;
-  current.awaits_acceptor = is_restored_ && file.nodes_with("acceptor").size() > 1;
+  current.acceptors_after_restore = is_restored_ ? file.nodes_with("acceptor").size() : 0;
+  current.awaits_acceptor = current.acceptors_after_restore > 1;
   current.nodes.clear();
   for (auto& node : all_.latest().nodes())
     if (node.id != self)

@@ -108,7 +108,7 @@ void adopt_first_values(cluster& file, const std::string& shared_settings) {
           || std::from_chars(line.data() + begin.size(), line.data() + line.size(), value).ec != std::errc{})
         continue;
       file.ignored_machine_options.try_emplace(name, file.machine_options.number(name));
-      file.machine_options.set(name, value);
+      file.machine_options.adopt(name, value);
     }
 }
 

@@ -127,6 +127,7 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   context_ = batch_context();
   if (!has_worker())
     announce_batch();
+  machine.fit_into(batch.getMemoryBytes());
   for (auto expired : sessions.expire(log_time))
     machine.end_session(expired, std::nullopt, batch_context());
   is_marked_as_failed_ = batch.getFailed();

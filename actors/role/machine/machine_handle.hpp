@@ -52,6 +52,12 @@ public:
     return traits_.limits ? traits_.limits->changeable_options() : std::map<std::string, int64_t>{};
   }
 
+  /// Does nothing if `memory_bytes` is 0.
+  void fit_into(uint64_t memory_bytes) {
+    if (traits_.limits && memory_bytes > 0)
+      traits_.limits->fit_into(memory_bytes);
+  }
+
   /// Does nothing if the key is not set.
   void use_hash_key(hash_key key) {
     if (traits_.hashing && key.is_set())

@@ -76,6 +76,7 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
               .sink = this,
               .rules = std::max<uint16_t>(1, version_.rules)};
   machine_->begin_batch(context_);
+  machine_.fit_into(batch.getMemoryBytes());
   evaluate_open_reads();
   expire_sessions();
   uint64_t index = 0;

@@ -1,5 +1,6 @@
 #include "synod/apps/store/gateway/gateway_role.hpp"
 
+#include "synod/actors/role/memory_budget.hpp"
 #include "synod/apps/store/gateway/local_commands.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -116,7 +117,7 @@ role_definition gateway_role() {
      {"unread-limit", kind::bytes, "512MiB",
       "maximum size of all unread replies, unfinished commands and queued transactions; above it, the client with the most is "
       "disconnected",
-      64 << 20},
+      64 << 20, INT64_MAX, false, memory_budget::unread_bytes},
      {"unread-timeout", kind::duration, "60s",
       "a client that is paused because of unread replies is disconnected when it reads nothing for this time", 100},
      {"idle-timeout", kind::duration, "0s", "a client that is idle for this time is disconnected; 0 means never"},

@@ -3,6 +3,7 @@
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/never_destroyed.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/memory_budget.hpp"
 #include "synod/apps/store/protocol/redis_text.hpp"
 #include "synod/apps/store/state/collection.hpp"
 
@@ -489,6 +490,24 @@ memory_demand machine::memory() const {
   return {bytes(),
           {{"maxmemory", limits_.store_bytes, memory_demand::data_percent},
            {"synod-script-memory", limits_.script_bytes, script_percent}}};
+}
+
+/// A limit that differs from its default is the choice of an operator, and stays. So does a choice in the new cluster file.
+void machine::fit_into(uint64_t memory_bytes) {
+  if (version_in_use_ < safe_defaults_version)
+    return;
+  auto fit = [&](size_t limits::* limit, uint64_t (*default_for)(uint64_t), const char* name) {
+    auto is_default = [&](const limits& in) {
+      return in.*limit == (in.memory_bytes > 0 ? default_for(in.memory_bytes) : limits{}.*limit);
+    };
+    auto fitted = is_default(first_limits_) ? default_for(memory_bytes) : first_limits_.*limit;
+    if (is_default(limits_) && std::exchange(limits_.*limit, fitted) != fitted)
+      batch_.warn(std::string{"the restore has set "} + name + " to " + std::to_string(fitted >> 20)
+                  + " MiB; the smallest voting replica has " + std::to_string(memory_bytes >> 20) + " MiB of memory;");
+  };
+  fit(&limits::store_bytes, memory_budget::store_bytes, "maxmemory");
+  fit(&limits::script_bytes, memory_budget::script_bytes, "synod-script-memory");
+  limits_.memory_bytes = memory_bytes;
 }
 
 std::map<std::string, int64_t> machine::changeable_options() const {

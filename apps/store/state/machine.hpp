@@ -45,7 +45,7 @@ public:
 
   /// `seed` affects only the random choices of queries. A command that is decided in a slot makes the same choice on all
   /// replicas.
-  machine(limits bounds, uint64_t seed) : limits_{bounds}, random_{seed} {}
+  machine(limits bounds, uint64_t seed) : first_limits_{bounds}, limits_{bounds}, random_{seed} {}
 
   // -- state_machine
 
@@ -74,6 +74,7 @@ public:
   bool is_full() const override { return bytes() > limits_.store_bytes; }
   memory_demand memory() const override;
   std::map<std::string, int64_t> changeable_options() const override;
+  void fit_into(uint64_t memory_bytes) override;
 
   void use_hash_key(hash_key key) override;
 
@@ -180,6 +181,8 @@ private:
   void report(change_class kind, std::string_view action, std::string_view key);
   void on_added(const entry& stored, bool is_new) override;
   void on_removed(const entry& stored, bool has_expired) override;
+
+  limits first_limits_; // from the options
 
   // Replicated state.
   mutable std::array<std::unique_ptr<store>, database_count> databases_;

@@ -80,7 +80,7 @@ private:
 
   [[gnu::flatten]] void read_entry() {
     constexpr const char* unknown = "an entry of the snapshot has an unknown space or type";
-    auto space = number_below(snapshot_format::busy_space + 1, unknown);
+    auto space = number_below(snapshot_format::memory_space + 1, unknown);
     auto type = static_cast<value_type>(number_below(static_cast<uint64_t>(value_type::stream) + 1, unknown));
     auto key = text();
     auto expires = static_cast<int64_t>(number());
@@ -99,6 +99,8 @@ private:
       read_tree(size);
     else if (space == snapshot_format::busy_space)
       into_.restore_busy_until(expires);
+    else if (space == snapshot_format::memory_space)
+      into_.bounds().memory_bytes = version;
     else if (space == snapshot_format::bulk_limit_space)
       into_.bounds().bulk_bytes = std::min<size_t>(version, store_limits::max_bulk_bytes);
     else
@@ -171,6 +173,7 @@ void machine::restore(const chunk_reader& read, uint16_t version) {
     busy_until_.reset();
     interpreter_.reset(); // The interpreter remembers which sources the cache has.
     limits_ = {limits_.value_bytes, limits_.store_bytes};
+    limits_.memory_bytes = first_limits_.memory_bytes;
   };
   clear();
   std::string problem = snapshot_reader::bad_head_error;

@@ -182,6 +182,8 @@ public:
       add_entry(snapshot_format::bulk_limit_space, *bytes, entry::make("", size_t{0}, 0));
     if (auto time = of.busy_until())
       add_entry(snapshot_format::busy_space, 0, entry::make("", size_t{0}, *time));
+    if (auto bytes = of.bounds().memory_bytes; bytes > 0 && of.version_in_use() >= machine::safe_defaults_version)
+      add_entry(snapshot_format::memory_space, bytes, entry::make("", size_t{0}, 0));
   }
 
   output next() override {

@@ -30,6 +30,7 @@ constexpr uint64_t receipts_space = 19;
 constexpr uint64_t skipped_space = 20;    ///< in backups of release 0.10.0: a tree of scripts that had failed
 constexpr uint64_t bulk_limit_space = 21; ///< an empty string, whose version is proto-max-bulk-len
 constexpr uint64_t busy_space = 22;       ///< an empty string that expires at `machine::busy_until`
+constexpr uint64_t memory_space = 23;     ///< from version 4 on: an empty string, whose version is `store_limits::memory_bytes`
 
 /// A part ends as soon as it has this size. The digest depends on it.
 constexpr auto& part_bytes = shrinkable<"store: bytes of a part of a snapshot's entry", 32u << 10, 64, affects::results>();

@@ -18,6 +18,8 @@ struct store_limits {
   /// For Lua's heap, again for the changes of a script or transaction, and for the result of a long command.
   size_t script_bytes = 512u << 20;
   std::optional<size_t> bulk_bytes{}; ///< set by CONFIG SET proto-max-bulk-len
+  /// The memory from which the defaults of `store_bytes` and `script_bytes` follow. With 0, the defaults are those above.
+  uint64_t memory_bytes = 0;
 
   /// Returns the maximum size of a value or element, also after APPEND and SETRANGE.
   size_t max_value_bytes() const { return bulk_bytes.value_or(value_bytes); }
