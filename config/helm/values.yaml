@@ -16,15 +16,15 @@ roles: [gateway]       # of the first kind of nodes, in addition to replica, lea
 stateMachine: key-value
 sentinel: false        # true: gateways also answer Sentinel's commands at port 26379, without a login
 
-# At the installation, a Job runs synod-ctl init. Upgrades never do, so losing all claims causes an outage instead of an empty store.
-# helm template always renders an installation. With that command, as in Argo CD, set this to false once the cluster exists.
-autoBootstrap: true
+# Whether a Job runs synod-ctl init. Upgrades never do, so losing all claims causes an outage instead of an empty store.
+# helm-install: only that command does, if the Secret exists. true: also each result of helm template, as in Argo CD. false: never.
+autoBootstrap: helm-install
 
 secret: ""             # an existing Secret with the keys "secret" and "users"; default: the name of the release
 tls:
-  secret: ""           # an existing Secret of the type kubernetes.io/tls, for clients; links between nodes are always encrypted
+  secret: ""           # an existing Secret of the type kubernetes.io/tls, for clients; required unless config.allow-plain-traffic is true
 
-# The request and the limit of each node, in Mi or Gi. The store starts with 40 %, or less below 2560Mi; later, only CONFIG SET maxmemory changes that.
+# The request and the limit of each node, in Mi or Gi. The default limits follow from it; see sizing.md.
 memory: 2Gi
 cpu: 250m              # the request; a limit would pause nodes and cause elections
 storage:

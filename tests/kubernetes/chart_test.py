@@ -20,6 +20,7 @@ import redis.sentinel
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = "config/manual/operators/kubernetes.md"
 CHANGE = re.search(r"^change\(\).*\n", (ROOT / PAGE).read_text(), re.M)[0]
+INSTALL = "helm install synod config/helm --wait --set tls.secret=synod-tls"
 PATIENCE = 300  # seconds
 
 pytestmark = [
@@ -62,13 +63,15 @@ class Namespace:
     """A namespace with the policy "restricted", the documented secret, and a thread that adds numbers to a set."""
 
     def __init__(self):
-        self.name, self.tls = next(namespaces), {}
+        self.name = next(namespaces)
         shell(
             "kubectl create namespace {0}; kubectl label namespace {0} pod-security.kubernetes.io/enforce=restricted;"
             "kubectl config set-context --current --namespace {0}".format(self.name)
         )
         self.follow("The secret")
         self.password = base64.b64decode(shell("kubectl get secret synod -o jsonpath={.data.password}")).decode()
+        certificate = base64.b64decode(shell(r"kubectl get secret synod-tls -o jsonpath='{.data.tls\.crt}'")).decode()
+        self.tls = dict(ssl=True, ssl_ca_data=certificate, ssl_check_hostname=False)  # Further releases use it too.
         self.acknowledged, self.longest_pause, self.last_check = [], 0, time.monotonic()
         self.stopping = threading.Event()
         self.writer = threading.Thread(target=self.write)
@@ -142,20 +145,30 @@ def test_each_procedure_of_the_page_is_followed():
         ("replica=3", "replica"),
         ("replicas=0", "replicas"),
         ("memory=2G", "memory"),
-        ("memory=64Mi", "at least"),
-        ("config.http-tls=true", "tls.secret"),
-        ("config.auto-bootstrap=true", "autoBootstrap"),
-        ("restore.survivors={synod-3}", "found synod-3"),
+        ("memory=64Mi,tls.secret=any", "at least"),
+        ("config.http-tls=true,config.allow-plain-traffic=true", "needs tls.secret"),
+        ("config.auto-bootstrap=true,tls.secret=any", "autoBootstrap"),
+        ("restore.survivors={synod-3},tls.secret=any", "found synod-3"),
+        ("replicas=3", "passwords would cross the network in clear"),
+        ("config.allow-plain-traffic=false", "passwords would cross the network in clear"),
     ],
 )
 def test_wrong_values_are_refused(values, reason):
     assert reason in shell("! helm template synod config/helm --set '%s' 2>&1" % values)
 
 
-@pytest.mark.parametrize("job", ['job="synod"', 'job=~"synod.*"'], ids=["1.0.0", "later"])
-def test_the_alerts_name_the_job_of_the_release(job):
-    rendered = shell("helm template one config/helm --namespace shop --set-literal 'monitoring.rules=expr: up{%s}'" % job)
-    assert 'up{job="shop/one"}' in rendered
+def template(options=""):
+    return shell("helm template one config/helm --set tls.secret=any " + options)
+
+
+def test_the_alerts_name_the_job_of_the_release():
+    assert 'up{job="shop/one"}' in template("""--namespace shop --set-literal 'monitoring.rules=expr: up{job=~"synod.*"}'""")
+
+
+def test_helm_template_bootstraps_and_allows_plain_traffic_only_on_request():
+    assert "one-init-" not in template() and "allow-plain-traffic" not in template()
+    assert "one-init-" in template("--set autoBootstrap=true")
+    assert "allow-plain-traffic = true" in template("--set tls.secret=,config.allow-plain-traffic=true")
 
 
 def test_no_write_is_lost_through_an_upgrade_deleted_pods_a_deleted_claim_and_a_backup(space):
@@ -163,7 +176,7 @@ def test_no_write_is_lost_through_an_upgrade_deleted_pods_a_deleted_claim_and_a_
     space.follow("Installing")
     space.check("installation")
     with pytest.raises(redis.AuthenticationError):
-        redis.Redis(space.host("synod")).get("key")
+        redis.Redis(space.host("synod"), **space.tls).get("key")
     before = pod_ids()
     space.follow("Upgrading")
     assert not before & pod_ids()
@@ -185,14 +198,14 @@ def test_no_write_is_lost_through_an_upgrade_deleted_pods_a_deleted_claim_and_a_
 
 def test_no_write_is_lost_from_one_node_to_five_and_back_to_three(space):
     space.writer.start()
-    shell("helm install synod config/helm --wait --set replicas=1")
+    shell("helm install synod config/helm --wait --set tls.secret=synod-tls,replicas=1")
     space.check("one node", tolerated=0)
     first = pod_ids()
     shell("change --set replicas=3")
     space.check("growth to three")
     space.follow("Growing")
     space.check("growth to five", tolerated=2)
-    assert "would stop synod-3" in shell("! helm upgrade synod config/helm --set image.tag=next 2>&1")
+    assert "would stop synod-3" in shell("! helm upgrade synod config/helm --set tls.secret=synod-tls,image.tag=next 2>&1")
     space.follow("Shrinking")
     space.check("back to three")
     assert first < pod_ids() and len(pod_ids()) == 3
@@ -200,7 +213,7 @@ def test_no_write_is_lost_from_one_node_to_five_and_back_to_three(space):
 
 def test_after_two_deleted_claims_no_pod_serves_until_the_restore(space):
     space.writer.start()
-    shell("helm install synod config/helm --wait")
+    shell(INSTALL)
     space.check("installation")
     with deleting_pods(2):
         shell("kubectl delete --wait=false pvc/data-synod-{0,1} pod/synod-{0,1}")
@@ -211,7 +224,8 @@ def test_after_two_deleted_claims_no_pod_serves_until_the_restore(space):
     before, space.acknowledged = space.acknowledged, []
     assert "may be missing" in space.follow("A lost majority of volumes")
     space.check("restore from one survivor")
-    shell("helm rollback synod --wait --wait-for-jobs; helm upgrade synod config/helm --reset-values --wait --wait-for-jobs")
+    shell("helm rollback synod --wait --wait-for-jobs")
+    shell("helm upgrade synod config/helm --reset-values --set tls.secret=synod-tls --wait --wait-for-jobs")
     space.check("rollback to the restore")
     lost = set(before) - space.stored()
     print("; %d of %d earlier writes are lost" % (len(lost), len(before)), end="")
@@ -219,7 +233,7 @@ def test_after_two_deleted_claims_no_pod_serves_until_the_restore(space):
 
 
 def test_after_the_deletion_of_all_claims_no_pod_serves_until_init(space):
-    shell("helm install synod config/helm --wait")
+    shell(INSTALL)
     assert space.direct("synod").set("key", "lost")
     shell("kubectl delete --wait=false pvc/data-synod-{0,1,2} pod/synod-{0,1,2}; helm upgrade synod config/helm")
     await_true(lambda: status().count("not ready: waiting") == 3)
@@ -229,14 +243,10 @@ def test_after_the_deletion_of_all_claims_no_pod_serves_until_init(space):
     assert space.direct("synod-0.synod-nodes").get("key") is None
 
 
-def test_gateways_and_read_replicas_serve_with_tls_and_are_monitored(space, tmp_path):
-    shell(
-        "cd %s; openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=synod -addext subjectAltName=DNS:%s,DNS:%s -keyout key -out crt;"
-        "kubectl create secret tls clients --key key --cert crt" % (tmp_path, space.host("synod"), space.host("*.synod-nodes"))
-    )
-    space.tls = dict(ssl=True, ssl_ca_certs=tmp_path / "crt", ssl_check_hostname=True)
+def test_gateways_and_read_replicas_serve_with_tls_and_are_monitored(space):
+    space.tls["ssl_check_hostname"] = True
     space.writer.start()
-    shell("helm install synod config/helm --wait --set tls.secret=clients,memory=1Gi; change --set gateways=1,readReplicas=1")
+    shell("helm install synod config/helm --wait --set tls.secret=synod-tls,memory=1Gi; change --set gateways=1,readReplicas=1")
     space.check("further pods")
     metrics = "http://%s:7401/metrics" % space.host("synod-0.synod-nodes")
     with pytest.raises(urllib.error.HTTPError):
@@ -276,7 +286,7 @@ def test_gateways_and_read_replicas_serve_with_tls_and_are_monitored(space, tmp_
 
 
 def test_a_client_that_writes_for_ever_gets_oom_and_the_nodes_stay_below_their_limit(space):
-    shell("helm install synod config/helm --wait")
+    shell("helm install synod config/helm --wait --set config.allow-plain-traffic=true")
     client = redis.Redis(space.host("synod-0.synod-nodes"), password=space.password)
     with pytest.raises(redis.ResponseError, match="maxmemory"):
         for count in itertools.count():
@@ -298,7 +308,7 @@ def test_a_client_that_writes_for_ever_gets_oom_and_the_nodes_stay_below_their_l
 
 
 def test_an_endless_script_fails_when_all_containers_are_killed_twice(space):
-    shell("helm install synod config/helm --wait")
+    shell(INSTALL)
     before, client = pod_ids(), space.direct("synod-0.synod-nodes")
     assert client.set("visits", 1) and client.config_set("synod-script-limit", 60_000_000_000)
     client.connection_pool.get_connection("EVAL").send_command("EVAL", "redis.call('incr', 'visits') while true do end", 0)

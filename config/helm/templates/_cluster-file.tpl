@@ -9,26 +9,14 @@
 {{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
-{{/* The tables that divide the memory of a node. */}}
-{{- define "synod.memoryBudget" -}}
-{{- $mebibytes := mul (regexFind "[0-9]+" .Values.memory) (hasSuffix "Gi" .Values.memory | ternary 1024 1) }}
-{{- if lt $mebibytes 1024 }}{{ fail (printf "memory: expected at least 1Gi, found %s" .Values.memory) }}{{ end }}
-{{- if eq .Values.stateMachine "key-value" }}
-state-machine: {store-limit: {{ min (div (mul $mebibytes 2) 5) (div (sub $mebibytes 512) 2) }}MiB, script-memory: {{ min 512 (div $mebibytes 16) }}MiB}
-{{- end }}
-{{- if or (has "gateway" .Values.roles) .Values.gateways }}
-gateway: {unread-limit: {{ div $mebibytes 8 }}MiB}
-{{- end }}
-{{- end }}
-
 {{/* The part of the cluster file whose changes need a restart. Values are written as JSON, because toToml turns 1 into 1.0. */}}
 {{- define "synod.settings" -}}
-{{- $all := dict "cluster" .Release.Name "secret-file" "secret" "users-file" "users" "drain-time" "5s" "allow-plain-traffic" (not .Values.tls.secret)
+{{- $all := dict "cluster" .Release.Name "secret-file" "secret" "users-file" "users" "drain-time" "5s"
       "metrics-open" (or .Values.monitoring.open .Values.monitoring.podMonitor) "state-machine" (dict "name" .Values.stateMachine) }}
 {{- if .Values.tls.secret }}
 {{- $_ := set $all "resp-tls" (dict "certificate" "tls.crt" "key" "tls.key") }}
 {{- end }}
-{{- range $key, $value := mergeOverwrite $all (include "synod.memoryBudget" . | fromYaml) .Values.config }}
+{{- range $key, $value := mergeOverwrite $all .Values.config }}
 {{- if kindIs "map" $value }}
 {{- range $option, $setting := $value }}
 {{- if not (kindIs "invalid" $setting) }}
@@ -64,6 +52,17 @@ sentinel-listen = "{{ $.Values.listen }}"
 {{- end }}
 {{- end }}
 {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if a Job bootstraps the cluster. helm template always renders an installation, but its lookups find no Secret. */}}
+{{- define "synod.bootstraps" -}}
+{{- if and .Release.IsInstall (not (include "synod.restoredNode" .)) }}
+{{- if kindIs "bool" .Values.autoBootstrap }}
+{{- ternary "true" "" .Values.autoBootstrap }}
+{{- else if lookup "v1" "Secret" .Release.Namespace (.Values.secret | default .Release.Name) }}
+{{- lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | empty | ternary "true" "" }}
 {{- end }}
 {{- end }}
 {{- end }}

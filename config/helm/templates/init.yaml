@@ -12,6 +12,6 @@ template:
         command: [sh, -c, 'while [ $(date +%s) -lt $1 ] && ! "$0" init; do sleep 2; done', {{ quote .Values.image.control }}, {{ add (unixEpoch now) 3600 | quote }}]
 {{- end }}
 
-{{- if and .Release.IsInstall .Values.autoBootstrap (not (include "synod.restoredNode" .)) }}
+{{- if include "synod.bootstraps" . }}
 {{ include "synod.job" (list . "init" (include "synod.init" .)) }}
 {{- end }}

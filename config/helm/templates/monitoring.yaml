@@ -25,6 +25,5 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata: {{ $metadata }}
-{{- /* An upgrade keeps the rules of release 1.0.0, which name the job without a pattern. */}}
-spec: {{- . | replace "job=\"synod\"" (printf "job=%q" $job) | replace "job=~\"synod.*\"" (printf "job=%q" $job) | nindent 2 }}
+spec: {{- . | replace "job=~\"synod.*\"" (printf "job=%q" $job) | nindent 2 }}
 {{- end }}
