@@ -169,6 +169,7 @@ public:
     // Only `enclose` sees this step, and must not emit.
     auto current = step_of({at.now + at.idle_ms, {at.slot}, at.version, at.query_seed, at.rules}, const_cast<adapter&>(*this));
     current.attempt = at.attempt;
+    current.memory_bytes = at.memory_bytes;
     perform(entry, command, at.version, at.rules, &current, result);
   }
 

@@ -32,6 +32,7 @@ public:
   const uint16_t rules;                                       ///< the version of Synod's own rules that the cluster uses
   key_group group{};                                          ///< `group.owns(key)` is false for the keys of other groups
   machine_attempt* attempt = nullptr; ///< only for `enclose`, because it differs between replicas; may be null
+  uint64_t memory_bytes = 0;          ///< likewise; see `machine_context::memory_bytes`
 
   /// Returns 64 pseudo-random bits. They are predictable, so they must not be used for secrets.
   uint64_t random();

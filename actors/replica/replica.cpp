@@ -45,6 +45,7 @@ replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
   runner_.use_clock(clock());
   execution_->group = options_.group;
+  execution_->memory_bytes = options_.memory_bytes;
   if (execution_->state().machine.traits().is_blocking())
     use_worker();
   execution_->on_failed = [this](const std::string& text) { failure_log_.log({}, text, clock().now()); };

@@ -76,6 +76,7 @@ public:
     bool awaits_acceptor = false;                    ///< see `cluster::awaits_acceptor`
     std::chrono::milliseconds command_time_limit{0}; ///< 0: none
     key_group group{};
+    uint64_t memory_bytes = 0; ///< see `cluster::memory_bytes`
     restored_memory memory_after_restore{};
 
     /// Returns the bounds for stored decisions. They cover the slots that others have in flight, with a margin.

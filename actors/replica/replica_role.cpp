@@ -45,6 +45,7 @@ replica::options replica_options(const role_context& context) {
           config.awaits_acceptor,
           own.duration("command-time-limit"),
           config.own_group(),
+          config.memory_bytes,
           is_restoring ? restored_memory{config.memory_bytes, config.acceptors_after_restore} : restored_memory{}};
 }
 

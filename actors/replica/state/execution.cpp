@@ -671,7 +671,8 @@ void execution::query_machine(arguments command, reply result, query_mode mode) 
                      .version = state_.machine_version(),
                      .rules = std::max<uint16_t>(1, state_.version.rules),
                      .attempt = mode.attempt,
-                     .group = group};
+                     .group = group,
+                     .memory_bytes = memory_bytes};
   if (read_present) {
     at.idle_ms = std::max<int64_t>(0, read_present() - at.now);
     at.query_seed = ++query_seed_;

@@ -171,7 +171,8 @@ public:
   std::function<void(const std::string& text)> on_failed;
   /// The destination of `machine_context::warn`.
   std::function<void(std::string_view text)> on_warning = [](auto) {};
-  key_group group; ///< for `machine_context`
+  key_group group;           ///< for `machine_context`
+  uint64_t memory_bytes = 0; ///< likewise
   /// Returns how many writes have thrown or were undone by their database since the last call. Reads do not count, because a
   /// replica may skip their work.
   uint64_t take_failed_writes() { return std::exchange(failed_writes_, 0); }

@@ -39,6 +39,8 @@ struct machine_context {
   /// `apply` sets this if its database has undone the write because of an error. Replicas compare how often that happens.
   bool has_failed_write = false;
   key_group group{}; ///< of this cluster; changes only with a restore from a backup
+  /// The memory of this replica, to which a query may adapt its limits. 0 in a write, and if it is unknown.
+  uint64_t memory_bytes = 0;
 
   /// Sends a notification to the subscribers of every replica, and returns its position. The content must be deterministic.
   /// Throws `std::length_error` above `max_notification_bytes`.
