@@ -16,7 +16,7 @@ synod_sources(synod GROUP process COLD node/command_line node/config node/loggin
 synod_sources(synod GROUP members COLD node/actor node/links node/members node/health node/restore node/admin)
 synod_sources(synod GROUP io node/storage/local_*.cpp transport)
 synod_sources(synod GROUP setup COLD node role/cluster.cpp role/machine/key_groups.cpp role/options.cpp role/registry.cpp
-  role/user_table.cpp role/machine/layout.cpp role/hosting/message_types.cpp role/descriptions/slot_description.cpp http)
+  role/units.cpp role/user_table.cpp role/machine/layout.cpp role/hosting/message_types.cpp role/descriptions/slot_description.cpp http)
 synod_sources(synod GROUP acceptor role acceptor client)
 synod_sources(synod GROUP replica replica)
 synod_sources(synod GROUP leader leader)
@@ -37,7 +37,7 @@ synod_headers(synod library/roles client_connection.hpp export_file.hpp learner.
 synod_headers(synod node/process built_in.hpp)
 synod_headers(synod role cluster.hpp definition.hpp digest.hpp disk.hpp environment.hpp events.hpp leader_info.hpp memory_budget.hpp
   machine_definition.hpp options.hpp paxos_event.hpp paxos_hooks.hpp progress.hpp registry.hpp remote_actors.hpp sockets.hpp
-  storage_format.hpp timing.hpp user_table.hpp)
+  storage_format.hpp timing.hpp units.hpp user_table.hpp)
 synod_headers(synod role/diagnostics check_invariant.hpp log_throttle.hpp loop_activity.hpp never_destroyed.hpp simulator_hooks.hpp)
 synod_headers(synod role/flow backoff.hpp flow_control.hpp peers.hpp transfer_watch.hpp)
 synod_headers(synod role/hosting error_handlers.hpp own_process.hpp pinned.hpp step_observer.hpp worker.hpp)

@@ -129,6 +129,9 @@ struct role_definition {
   void (*add_message_types)(caf::actor_system_config&) = nullptr;
   /// True if the role is an `interceptor`. A node has at most one.
   bool intercepts = false;
+  /// Optional, for a role that checks `user_rights::denies`. Returns the commands that a users file can deny. If a role of the
+  /// cluster has this function, nodes refuse a file that denies a command which no role returns.
+  std::vector<std::string> (*deniable_commands)(state_machine&) = nullptr;
 };
 
 /// Describes an actor that roles can spawn on any node. See `registry::add_actor_type`.

@@ -1,8 +1,9 @@
 #include "synod/actors/role/options.hpp"
 
+#include "synod/actors/role/units.hpp"
+
 #include <algorithm>
 #include <charconv>
-#include <span>
 #include <stdexcept>
 #include <utility>
 
@@ -13,21 +14,10 @@ namespace {
 /// Ten years in milliseconds. Adding this to a clock cannot overflow, even in nanoseconds.
 constexpr int64_t max_duration = int64_t{10} * 365 * 24 * 3'600'000;
 
-using unit_factor = std::pair<const char*, int64_t>;
-
-constexpr unit_factor durations[]{{"ms", 1}, {"s", 1000}, {"min", 60'000}, {"h", 3'600'000}};
-constexpr unit_factor sizes[]{{"", 1}, {"B", 1}, {"KiB", 1ll << 10}, {"MiB", 1ll << 20}, {"GiB", 1ll << 30}};
-
-std::optional<int64_t> parse_with_unit(const std::string& text, std::span<const unit_factor> known) {
+std::optional<int64_t> parse_whole_number(const std::string& text) {
   int64_t number = 0;
   auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (failure != std::errc{})
-    return std::nullopt;
-  std::string unit{end, text.data() + text.size()};
-  for (auto& [name, factor] : known)
-    if (unit == name && !__builtin_mul_overflow(number, factor, &number))
-      return number;
-  return std::nullopt;
+  return failure == std::errc{} && end == text.data() + text.size() ? std::optional{number} : std::nullopt;
 }
 
 int64_t max_of(const option_spec& spec) {
@@ -74,15 +64,15 @@ std::optional<std::string> option_values::parse(const option_spec& spec, const s
       value = text;
       return std::nullopt;
     case option_spec::kind::duration:
-      number = parse_with_unit(text, durations);
-      expected = "a duration like \"250ms\", \"5s\", \"2min\" or \"1h\"";
+      number = parse_duration(text).transform([](auto time) { return int64_t{time.count()}; });
+      expected = duration_examples;
       break;
     case option_spec::kind::bytes:
-      number = parse_with_unit(text, sizes);
-      expected = "a size like \"64KiB\", \"1MiB\" or a number of bytes";
+      number = parse_size(text);
+      expected = size_examples;
       break;
     case option_spec::kind::number:
-      number = parse_with_unit(text, std::span{sizes}.first(1)); // without a unit
+      number = parse_whole_number(text);
       expected = "a whole number";
       break;
     case option_spec::kind::flag:

@@ -12,8 +12,8 @@
 
 namespace synod {
 
-/// Declares one option. In a cluster file, a duration is written "250ms", "5s", "2min" or "1h". A size is written "64KiB", "1MiB"
-/// or as a number of bytes. The limits are inclusive, in milliseconds for durations and in bytes for sizes. A duration is also
+/// Declares one option. units.hpp reads its durations, such as "250ms", and its sizes, such as "64KiB".
+/// The limits are inclusive, in milliseconds for durations and in bytes for sizes. A duration is also
 /// limited to ten years.
 struct option_spec {
   enum class kind { duration, bytes, number, flag, text };

@@ -20,31 +20,45 @@ bool is_printable(std::string_view name) {
   return std::ranges::all_of(name, [](char c) { return c >= '!' && c <= '~'; });
 }
 
-bool is_command_name(std::string_view name) {
-  return !name.empty() && name.size() <= command_table<>::max_name_bytes && is_printable(name);
+bool is_password_hash(const std::string& word) {
+  return word.size() == hash_digits && word.find_first_not_of("0123456789abcdef") == word.npos;
 }
 
-std::optional<user_rights> parse_rights(const std::string& text) {
-  user_rights rights;
-  std::istringstream words{text + ','};
+/// Returns why a denial of this name would have no effect, or `nullopt`.
+std::optional<std::string> check_denial(const std::string& name, const std::set<std::string>& commands) {
+  if (name.empty() || name.size() > command_table<>::max_name_bytes)
+    return "expected the name of a command directly after the minus sign, as in -flushall";
+  if (name.starts_with('@') || name.find_first_of("*?[") != name.npos)
+    return "'-" + name + "' would deny nothing, because there are no categories or patterns: expected single commands, as in "
+           + "-flushall,-flushdb";
+  if (!commands.empty() && !commands.contains(name))
+    return "'-" + name + "' would deny nothing, because there is no such command, or it needs no login: correct or delete it";
+  return std::nullopt;
+}
+
+/// Adds the rights in a list with commas. Returns what is wrong with the list, or `nullopt`.
+std::optional<std::string> add_rights(const std::string& list, const std::set<std::string>& commands, user_rights& to) {
+  std::istringstream words{list};
   for (std::string word; std::getline(words, word, ',');) {
     if (word == "read")
-      rights.read = true;
+      to.read = true;
     else if (word == "write")
-      rights.write = true;
+      to.write = true;
     else if (word == "admin")
-      rights.admin = true;
+      to.admin = true;
     else if (word == "monitor")
-      rights.monitor = true;
+      to.monitor = true;
     else if (word == "script")
-      rights.script = true;
-    else if (word.starts_with('-') && is_command_name(word.substr(1)))
-      rights.denied.push_back(lower_case(word.substr(1)));
-    else
-      return std::nullopt;
+      to.script = true;
+    else if (word.starts_with('-'))
+      to.denied.push_back(word.substr(1));
+    else if (!word.empty())
+      return "has an unknown right: expected NAME RIGHTS HASH, where RIGHTS is read, write, script, admin or monitor, or several "
+             "of them joined by commas; -COMMAND among them denies a command, and a comment starts with #";
+    if (auto problem = word.starts_with('-') ? check_denial(to.denied.back(), commands) : std::nullopt)
+      return problem;
   }
-  std::ranges::sort(rights.denied);
-  return rights;
+  return std::nullopt;
 }
 
 } // namespace
@@ -53,36 +67,44 @@ bool user_rights::denies(std::string_view command) const {
   return std::ranges::any_of(denied, [&](auto& name) { return name == command || name == command.substr(0, command.find('|')); });
 }
 
-caf::expected<user_table> user_table::parse(const std::string& text, const std::string& file) {
+caf::expected<user_table> user_table::parse(const std::string& text, const std::string& file,
+                                            const std::set<std::string>& commands) {
   user_table table;
   std::istringstream lines{text};
   std::string line;
   for (size_t number = 1; std::getline(lines, line); ++number)
-    if (auto problem = table.add(line))
+    if (auto problem = table.add(line, commands))
       return caf::make_error(caf::sec::invalid_argument, file + ":" + std::to_string(number) + ": " + *problem);
   return table;
 }
 
-/// Returns what is wrong with the line, or `nullopt`. The error never quotes a word, which could be a misplaced password.
-std::optional<std::string> user_table::add(const std::string& line) {
-  std::istringstream words{line};
-  std::string name, rights_text;
-  if (!(words >> name) || name.starts_with('#'))
+/// Returns what is wrong with the line, or `nullopt`. The error quotes only denials, because another word could be a password.
+std::optional<std::string> user_table::add(const std::string& line, const std::set<std::string>& commands) {
+  std::vector<std::string> words;
+  std::istringstream in{line};
+  for (std::string word; in >> word && !word.starts_with('#');)
+    words.push_back(words.empty() ? word : lower_case(word));
+  if (words.empty())
     return std::nullopt;
-  if (name.size() > max_user_name_bytes || !is_printable(name))
-    return "expected a user name of at most " + std::to_string(max_user_name_bytes) + " printable ASCII characters";
-  words >> rights_text;
-  auto rights = parse_rights(rights_text);
-  if (!rights)
-    return "expected NAME RIGHTS HASH, where RIGHTS is read, write, script, admin or monitor, or several of them joined by "
-           "commas; -COMMAND among them denies a command";
-  std::vector<std::string> hashes;
-  for (std::string word; words >> word;)
-    hashes.push_back(lower_case(word));
-  auto is_hash = [](auto& item) { return item.size() == hash_digits && item.find_first_not_of("0123456789abcdef") == item.npos; };
-  if (hashes.empty() || !std::all_of(hashes.begin(), hashes.end(), is_hash))
-    return "expected NAME RIGHTS HASH, where HASH is the 64 hexadecimal digits that synod-ctl hash-password prints";
-  if (!users_.try_emplace(name, entry{*rights, std::move(hashes)}).second)
+  if (!std::ranges::all_of(words, is_printable))
+    return "has a character that is not printable ASCII, such as an accent, a long dash or a no-break space";
+  auto& name = words.front();
+  if (name.size() > max_user_name_bytes)
+    return "expected a user name of at most " + std::to_string(max_user_name_bytes) + " characters";
+  auto first_hash = std::find_if(words.begin() + 1, words.end(), is_password_hash);
+  if (first_hash == words.end())
+    return "has no hash: expected NAME RIGHTS HASH, where HASH is the 64 hexadecimal digits that synod-ctl hash-password prints; "
+           "a comment starts with #";
+  if (!std::all_of(first_hash, words.end(), is_password_hash))
+    return "has other text after a hash: expected only further hashes, or a comment that starts with #";
+  if (std::all_of(words.begin() + 1, first_hash, [](auto& list) { return list.find_first_not_of(',') == list.npos; }))
+    return "has no rights: expected NAME RIGHTS HASH, such as app read,write HASH";
+  user_rights rights;
+  for (auto list = words.begin() + 1; list != first_hash; ++list)
+    if (auto problem = add_rights(*list, commands, rights))
+      return problem;
+  std::ranges::sort(rights.denied);
+  if (!users_.try_emplace(name, entry{std::move(rights), {first_hash, words.end()}}).second)
     return "an earlier line has the same user: expected all hashes of a user in one line";
   return std::nullopt;
 }
@@ -108,13 +130,6 @@ std::string user_table::fingerprint() const {
       all << accepted;
   }
   return hash(all.str());
-}
-
-std::set<std::string> user_table::denied_commands() const {
-  std::set<std::string> all;
-  for (auto& [name, user] : users_)
-    all.insert(user.rights.denied.begin(), user.rights.denied.end());
-  return all;
 }
 
 std::optional<login> user_table::authenticate(std::string_view user, const std::string& password_hash) const {

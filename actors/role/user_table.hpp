@@ -33,12 +33,14 @@ struct login {
   user_rights rights;
 };
 
-/// The content of a users file. Each line is `NAME RIGHTS HASH`, for example `app read,write,-flushall 9f86…`. Lines that start
-/// with `#` are comments. A user may have several hashes, so that a password can be changed without downtime.
+/// The content of a users file. Each line is `NAME RIGHTS HASH`, for example `app read,write,-flushall 9f86…`. A word that
+/// starts with `#` starts a comment. A user may have several hashes, so that a password can be changed without downtime.
 class user_table {
 public:
-  /// Returns the table, or an error that starts with `file` and the line number.
-  static caf::expected<user_table> parse(const std::string& text, const std::string& file);
+  /// Returns the table, or an error that starts with `file` and the line number. Unless `commands` is empty, it has all names
+  /// that a user's rights may deny.
+  static caf::expected<user_table> parse(const std::string& text, const std::string& file,
+                                         const std::set<std::string>& commands = {});
   /// Returns the SHA-256 of `password` in hexadecimal, as Redis does. This is safe for long random passwords only.
   static std::string hash(std::string_view password);
 
@@ -48,8 +50,6 @@ public:
   std::optional<std::string_view> find(std::string_view user) const;
   /// Returns a hash of the names, rights and passwords. Comments and the order in the file have no effect on it.
   std::string fingerprint() const;
-  /// Returns the commands that any user must not use.
-  std::set<std::string> denied_commands() const;
   size_t size() const { return users_.size(); }
 
 private:
@@ -58,7 +58,7 @@ private:
     std::vector<std::string> hashes;
   };
 
-  std::optional<std::string> add(const std::string& line);
+  std::optional<std::string> add(const std::string& line, const std::set<std::string>& commands);
 
   std::map<std::string, entry, std::less<>> users_;
 };

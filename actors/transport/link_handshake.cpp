@@ -21,6 +21,8 @@ const char* meaning_of_alert(int alert) {
   switch (alert) {
     case SSL_AD_HANDSHAKE_FAILURE:
       return not_synod;
+    case SSL_AD_PROTOCOL_VERSION:
+      return "it does not use TLS 1.3; if it is a node of release 1.1, delete MaxProtocol in the openssl.cnf of its host";
     case SSL_AD_UNRECOGNIZED_NAME:
       return "it belongs to a cluster with another name, or to another group; compare the cluster files";
     case SSL_AD_UNKNOWN_PSK_IDENTITY:

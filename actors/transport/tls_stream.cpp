@@ -55,6 +55,9 @@ tls_context make_tls_context() {
   if (!context)
     throw std::bad_alloc{};
   SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
+  // The host's openssl.cnf may turn off TLS 1.3, which links and `min-version` need.
+  SSL_CTX_set_max_proto_version(context.get(), 0);
+  ::SSL_CTX_clear_options(context.get(), SSL_OP_NO_TLSv1_3);
   // The other side chooses the group before it has proved anything, and one exchange with ffdhe8192 takes 150 ms.
   auto has_groups = SSL_CTX_set1_groups_list(context.get(), "X25519MLKEM768:X25519:P-256:P-384") == 1 // OpenSSL 3.5 and later
                     || SSL_CTX_set1_groups_list(context.get(), "X25519:P-256:P-384") == 1;

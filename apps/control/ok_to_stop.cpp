@@ -5,10 +5,14 @@
 #include "synod/apps/control/table.hpp"
 
 #include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/actors/node/config/credentials.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/health/ok_to_stop.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <nlohmann/json.hpp>
+
+#include <unistd.h>
 
 #include <algorithm>
 #include <iostream>
@@ -34,6 +38,20 @@ std::optional<std::string> why_always_needed(const std::string& name, const std:
   return std::nullopt;
 }
 
+/// Returns why a node of this release would not start with this host's users file, or `nullopt`. The running node may have an
+/// earlier release, which accepts more.
+std::optional<std::string> check_users_file(const cluster& file, const registry& known, const std::string& name) {
+  auto* node = file.find(name);
+  if (file.users_file.empty() || !node || !(node->serves_clients() || (node->http && !is_loopback(node->http->host))))
+    return std::nullopt;
+  if (::access(file.users_file.c_str(), R_OK) != 0) { // An operator's host needs only the cluster file and the secret.
+    print_warning(file.users_file.string() + " cannot be read here, so the users file was not checked");
+    return std::nullopt;
+  }
+  auto users = read_users(file.users_file, deniable_commands(file, known));
+  return users ? std::nullopt : std::optional{"it would not start again with this users-file: " + text_of(users.error())};
+}
+
 struct stop_verdict {
   std::optional<unsigned> group;
   bool has_node = false;
@@ -41,7 +59,9 @@ struct stop_verdict {
   bool is_lasting = false;
 };
 
-stop_verdict ask_about_stop(const cluster& config, const std::string& name) {
+stop_verdict ask_about_stop(const cluster& config, const std::string& name, const std::optional<std::string>& bad_file) {
+  if (bad_file && config.find(name))
+    return {config.group, true, bad_file, true};
   auto reports = ask_nodes(config, {});
   if (!config.find(name) && std::ranges::none_of(reports, [&](auto& report) { return report.node.name == name; }))
     return {config.group};
@@ -76,14 +96,15 @@ nlohmann::json verdicts_json(const std::vector<stop_verdict>& verdicts, const st
 
 } // namespace
 
-int ok_to_stop(const cluster& file, const std::string& name, std::chrono::seconds patience, bool json) {
+int ok_to_stop(const registry& known, const cluster& file, const std::string& name, std::chrono::seconds patience, bool json) {
   constexpr std::chrono::milliseconds pause{250};
   auto deadline = std::chrono::steady_clock::now() + patience;
   auto groups = groups_of(file);
+  auto bad_file = check_users_file(file, known, name);
   std::vector<stop_verdict> verdicts;
   std::string refusal;
   for (;; std::this_thread::sleep_for(pause)) {
-    verdicts = ask_each(groups, [&](const cluster& group) { return ask_about_stop(group, name); });
+    verdicts = ask_each(groups, [&](const cluster& group) { return ask_about_stop(group, name, bad_file); });
     std::erase_if(verdicts, [](auto& verdict) { return !verdict.has_node; });
     if (verdicts.empty())
       return bad_arguments("unknown node '" + name + "'");

@@ -214,13 +214,19 @@ int restore_groups(const synod::registry& known, const synod::cluster& file, con
 void add_login_options(CLI::App& command, const std::string& prefix, const std::string& server, const std::string& variable,
                        synod::ctl::import_options::login& into) {
   command.add_option(prefix + "user", into.user, "The user at " + server);
-  command.add_option(prefix + "password-file", into.password_file,
-                     "File with that user's password in its first line (default: $" + variable + ")");
-  command.add_option(prefix + "tls-authorities", into.authorities,
-                     "PEM file with the authorities that are trusted for " + server + " (default: the system's)");
+  command
+    .add_option(prefix + "password-file", into.password_file,
+                "File with that user's password in its first line (default: $" + variable + ")")
+    ->type_name("PATH");
+  command
+    .add_option(prefix + "tls-authorities", into.authorities,
+                "PEM file with the authorities that are trusted for " + server + " (default: the system's)")
+    ->type_name("PATH");
   auto* certificate =
-    command.add_option(prefix + "tls-certificate", into.certificate, "PEM file with a client certificate for " + server);
-  certificate->needs(command.add_option(prefix + "tls-key", into.key, "PEM file with its key")->needs(certificate));
+    command.add_option(prefix + "tls-certificate", into.certificate, "PEM file with a client certificate for " + server)
+      ->type_name("PATH");
+  certificate->needs(
+    command.add_option(prefix + "tls-key", into.key, "PEM file with its key")->type_name("PATH")->needs(certificate));
 }
 
 CLI::App* add_import_command(CLI::App& app, synod::ctl::import_options& into) {
@@ -242,6 +248,7 @@ CLI::App* add_import_command(CLI::App& app, synod::ctl::import_options& into) {
   command
     ->add_option("--timeout", into.timeout_seconds,
                  "Stops if a server is silent, or the last round of --follow lasts, for this many seconds")
+    ->type_name("SECONDS")
     ->check(CLI::Range(1, 86'400))
     ->capture_default_str();
   add_login_options(*command, "--source-", "the source", "SYNOD_SOURCE_PASSWORD", into.source);
@@ -275,6 +282,7 @@ int run(const synod::registry& known, int argc, char** argv) {
     "synod-ctl"};
   auto* config_option =
     app.add_option("--config-file", config_file, "The cluster file (not for verify, make-secret and hash-password)")
+      ->type_name("PATH")
       ->capture_default_str();
   app.add_option("--node", node, "Use only the node with this name");
   std::optional<unsigned> group;
@@ -294,6 +302,7 @@ int run(const synod::registry& known, int argc, char** argv) {
                  "With --group: starts the group empty, although other groups are in use or restored");
   int64_t init_seconds = 60;
   init->add_option("--timeout", init_seconds, "Gives up after this many seconds")
+    ->type_name("SECONDS")
     ->check(CLI::Range(1, 86'400))
     ->capture_default_str();
   auto* explain =
@@ -306,18 +315,20 @@ int run(const synod::registry& known, int argc, char** argv) {
                                                        "states; exits with 1 if they differ or a replica is missing");
   auto* verify =
     app.add_subcommand("verify", "Checks the data directory of a stopped node, or a backup, for damage; changes nothing");
-  verify->add_option("DIR", directory, "The data directory or the backup file")->required();
+  verify->add_option("DIR", directory, "The data directory or the backup file")->type_name("PATH")->required();
   auto* backup = app.add_subcommand("backup", "Writes a consistent snapshot of the running cluster to a file");
   backup
     ->add_option("FILE", file,
                  "The file to create; it must not exist. With -, the backup is verified in TMPDIR (default: /var/tmp) and then "
                  "written to standard output. For all groups, the directory to create")
+    ->type_name("PATH")
     ->required();
   auto* restore = app.add_subcommand(
     "restore", "Creates a new cluster from a backup, or from the data directories that have survived the loss of a majority. "
                "Its only member is the first node of the cluster file; apply adds the others. With groups, restores each one");
   std::vector<std::string> paths;
   restore->add_option("PATH", paths, "The backup or the surviving data directories, then the new data directory")
+    ->type_name("PATH")
     ->required()
     ->expected(-1);
   synod::survivor_options survivors;
@@ -344,6 +355,7 @@ int run(const synod::registry& known, int argc, char** argv) {
   int64_t wait_seconds = 0;
   spare
     ->add_flag("--wait{600}", wait_seconds, "Waits until the node may stop, for at most 600 s, or as long as --wait=SECONDS says")
+    ->type_name("SECONDS")
     ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast)
     ->check(CLI::Range(0, 86'400))
     ->option_text("[=SECONDS]");
@@ -410,7 +422,7 @@ int run(const synod::registry& known, int argc, char** argv) {
   if (compare->parsed() && !node.empty())
     return synod::bad_arguments("compare-states always compares all replicas: omit --node");
   if (spare->parsed())
-    return node.empty() ? synod::ctl::ok_to_stop(*config, name, std::chrono::seconds{wait_seconds}, json)
+    return node.empty() ? synod::ctl::ok_to_stop(known, *config, name, std::chrono::seconds{wait_seconds}, json)
                         : synod::bad_arguments("ok-to-stop always asks all nodes: omit --node");
   synod::builder<synod::schema::Change> change{1024};
   change->setIsDryRun(is_dry_run);

@@ -3,6 +3,7 @@
 #include "synod/apps/control/table.hpp"
 
 #include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/role/digest.hpp"
 #include "synod/actors/role/user_table.hpp"
 
@@ -25,6 +26,12 @@ int hash_password(bool from_input, bool json) {
   auto password = from_input ? std::string{} : to_hex(secure_random_bytes()).substr(0, digits);
   for (char next = 0; from_input && password.size() <= max_bytes && std::cin.get(next) && next != '\n' && next != '\r';)
     password += next;
+  auto text = decode_text(password, "standard input");
+  if (!text)
+    return report_error(text.error());
+  password = *text;
+  if (password.starts_with("# ") || password.find_first_of(" \t") == 0 || password.ends_with(' ') || password.ends_with('\t'))
+    return bad_arguments("standard input: expected only a password in the first line, found a comment, or white space at an end");
   if (password.size() < min_bytes || password.size() > max_bytes)
     return bad_arguments(fmt::format("expected a password of {} to {} bytes, because a short one can be guessed from its hash; "
                                      "without --stdin, hash-password generates one",

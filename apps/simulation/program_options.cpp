@@ -35,6 +35,7 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   app
     .add_option("--virtual-seconds", seconds,
                 "Duration of faults and load in each run; afterwards all pending operations must complete")
+    ->type_name("SECONDS")
     ->check(CLI::Range(1, 86400))
     ->capture_default_str();
   if (!options.user_workload)
@@ -49,8 +50,9 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
   if (!options.user_workload)
     app.add_option("--scenario", story_name, "Run this scenario, or 'all', instead of random clients and faults")
       ->excludes("--nodes", "--clients", "--faults", "--virtual-seconds", "--data-types", "--sweep", "--fail");
-  app.add_option("--trace", trace_file, "Write every event of one run to this file; - is standard output");
+  app.add_option("--trace", trace_file, "Write every event of one run to this file; - is standard output")->type_name("PATH");
   app.add_option("--export", export_file, "Write one run to this HTML file, which shows it step by step in a browser")
+    ->type_name("PATH")
     ->excludes("--trace");
   app
     .add_flag(

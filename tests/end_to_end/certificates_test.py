@@ -153,7 +153,7 @@ def test_only_clients_with_a_trusted_certificate_stay_connected():
 
 
 def test_status_reports_credentials_that_differ_or_fail_to_load():
-    with SecureCluster(nodes="ab", secret="the first secret, long enough\n") as cluster:
+    with SecureCluster(nodes="ab", secret="1st0123456789abcdef\n") as cluster:
         wait_until(lambda: not cluster.problems(), "a healthy cluster")
         write_private(cluster.path("users"), "default raed 00\n")
         wait_for_problem(cluster, "reload-failed", "users:1: expected")
@@ -165,7 +165,7 @@ def test_status_reports_credentials_that_differ_or_fail_to_load():
         cluster.launch("b", "--secret-file=" + cluster.path("own.secret"), config=cluster.path("open.conf"))
         wait_for_problem(cluster, "credentials-differ", "node b has none")
         first = cluster.status()["b"]["credentials"]["secret-file"]["id"]
-        write_private(cluster.path("own.secret"), open(cluster.path("secret")).read() + "the second secret, long enough\n")
+        write_private(cluster.path("own.secret"), open(cluster.path("secret")).read() + "2nd0123456789abcdef\n")
         wait_until(
             lambda: cluster.status()["b"]["credentials"]["secret-file"]["id"].startswith(first + ","), "the second id is shown"
         )

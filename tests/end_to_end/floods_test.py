@@ -21,7 +21,7 @@ import pytest
 from cluster import BIN, NO_HOST_POLICY, Load, wait_until
 from secure_cluster import PASSWORD, SecureCluster
 
-SECRET = "the right one, long enough"
+SECRET = "right0123456789abcdef"
 PROCESSORS = sorted(os.sched_getaffinity(0))
 
 

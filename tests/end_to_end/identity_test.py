@@ -94,7 +94,7 @@ def test_a_gateway_only_node_may_restart_with_an_empty_directory():
 
 def test_an_address_that_leads_to_the_wrong_node_is_reported():
     """An address that leads to the wrong node is reported, and does not disturb the valid connection to that node."""
-    with Cluster(secret="needed for a host name") as cluster:
+    with Cluster(secret="0123456789abcdef") as cluster:  # A host name needs a secret.
         cluster.wait_for_service()
         cluster.kill("a")
         with open(cluster.config) as f:

@@ -75,7 +75,7 @@ def test_files_that_everybody_can_change_are_refused():
 
 
 def test_a_node_listens_at_other_addresses_than_it_announces():
-    cluster = single_node(secret="a secret, long enough")
+    cluster = single_node(secret="0123456789abcdef")
     (inner,) = free_ports(1)
     edit(
         cluster, "resp = ", 'listen = "127.0.0.2"\nresp-listen = "127.1:%d"\nresp = ' % inner
@@ -95,7 +95,7 @@ def test_a_node_listens_at_other_addresses_than_it_announces():
 def test_an_open_port_without_passwords_causes_a_warning(start):
     if run("unshare", "--map-root-user", "--net", "true").returncode != 0:
         pytest.skip("network namespaces are not available")
-    cluster = single_node(secret="a secret, long enough", top="allow-plain-traffic = true\n")
+    cluster = single_node(secret="0123456789abcdef", top="allow-plain-traffic = true\n")
     edit(cluster, "resp = ", 'listen = "0.0.0.0"\nresp-listen = "0.0.0.0:%d"\nresp = ' % free_ports(1)[0])
     write_private(
         os.path.join(cluster.dir, "isolated"), '#!/bin/sh\nexec unshare --map-root-user --net %s "$@"' % cluster.program

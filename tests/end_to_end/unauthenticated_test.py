@@ -15,7 +15,7 @@ import time
 from cluster import Cluster, Load, make_certificate, write_private
 from members import ctl
 
-SECRET = "the right one, long enough"
+SECRET = "right0123456789abcdef"
 NOT_PROVEN = "it did not prove that it knows the cluster's secret"
 
 
@@ -280,7 +280,7 @@ def test_a_wrong_secret_is_refused_and_reported_on_both_sides():
     secrets = {}
     for which in ("right", "wrong"):
         secrets[which] = cluster.config + "." + which
-        write_private(secrets[which] + ".secret", "the %s one, long enough\n" % which)
+        write_private(secrets[which] + ".secret", "%s0123456789abcdef\n" % which)
         with open(secrets[which], "w") as f:
             f.write('secret-file = "%s"\n' % os.path.basename(secrets[which] + ".secret") + open(cluster.config).read())
     plain, cluster.config = cluster.config, secrets["right"]

@@ -1,6 +1,7 @@
 #include "synod/actors/library/embedding/embedding.hpp"
 
 #include "synod/actors/node/config/cluster_file.hpp"
+#include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/node/storage/group_directories.hpp"
@@ -66,7 +67,10 @@ void check_node(const cluster& file, const std::string& node, const std::filesys
 }
 
 std::filesystem::path absolute_or_empty(const std::filesystem::path& path) {
-  return path.empty() ? path : std::filesystem::absolute(path);
+  auto expanded = expand_home(path);
+  if (!expanded)
+    throw start_error{text_of(expanded.error()), true};
+  return path.empty() ? path : std::filesystem::absolute(*expanded);
 }
 
 std::filesystem::path make_temporary_directory(const std::string& prefix) {

@@ -1,6 +1,8 @@
 #include "synod/actors/node/command_line/command_line.hpp"
 
+#include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/units.hpp"
 
 #include <CLI/CLI.hpp>
 #include <caf/exit_reason.hpp>
@@ -34,17 +36,39 @@ void print(spdlog::level::level_enum level, const char* prefix, const std::strin
 namespace {
 
 /// The library would read "010" as octal, but the names of snapshots show slots with leading zeros.
-void read_numbers_as_decimal(CLI::App& app) {
-  auto strip_zeros = [](std::string text) {
-    if (!text.empty() && text.find_first_not_of("0123456789") == std::string::npos)
-      text.erase(0, std::min(text.find_first_not_of('0'), text.size() - 1));
-    return text;
-  };
-  for (auto* option : app.get_options())
-    if (auto type = option->get_type_name(); type.starts_with("INT") || type.starts_with("UINT"))
-      option->transform(strip_zeros);
+std::string as_decimal(std::string text) {
+  if (!text.empty() && text.find_first_not_of("0123456789") == std::string::npos)
+    text.erase(0, std::min(text.find_first_not_of('0'), text.size() - 1));
+  return text;
+}
+
+std::string as_path(const std::string& text) {
+  auto path = expand_home(text);
+  if (!path)
+    throw CLI::ValidationError{text_of(path.error())};
+  return path->string();
+}
+
+std::string as_seconds(const std::string& text, bool must_be_whole) {
+  auto time = parse_duration(text).or_else([&] { return parse_duration(text + " s"); });
+  if (!time || (must_be_whole && time->count() % 1000 != 0))
+    throw CLI::ValidationError{
+      fmt::format("expected {}seconds, or a duration like 90s or 2min, found '{}'", must_be_whole ? "whole " : "", text)};
+  return fmt::format("{}", static_cast<double>(time->count()) / 1000);
+}
+
+void convert_by_type_name(CLI::App& app) {
+  for (auto* option : app.get_options()) {
+    auto type = option->get_type_name();
+    if (type.starts_with("INT") || type.starts_with("UINT"))
+      option->transform(as_decimal);
+    else if (type.starts_with("PATH"))
+      option->transform(as_path);
+    else if (type.starts_with("SECONDS") || type.starts_with("DURATION"))
+      option->transform([is_whole = type.starts_with("SECONDS")](const std::string& text) { return as_seconds(text, is_whole); });
+  }
   for (auto* subcommand : app.get_subcommands({}))
-    read_numbers_as_decimal(*subcommand);
+    convert_by_type_name(*subcommand);
 }
 
 } // namespace
@@ -58,7 +82,7 @@ caf::error parse_command_line(CLI::App& app, int argc, char** argv) {
     if (std::string_view text{argv[i]}; text.starts_with("--") && text.ends_with('=') && text.find('=') == text.size() - 1)
       return invalid_input(std::string{text.substr(0, text.size() - 1)} + " has an empty value\nSee " + app.get_name()
                            + " --help.");
-  read_numbers_as_decimal(app);
+  convert_by_type_name(app);
   try {
     app.parse(argc, argv);
     return caf::none;

@@ -27,7 +27,8 @@ constexpr int bad_arguments = 2; ///< bad configuration, options or data directo
 void hold_standard_descriptors();
 
 /// Parses the options. Returns an error if the program should not run: `invalid_argument` for a bad option, and `user_shutdown`
-/// after printing --help or --version.
+/// after printing --help or --version. The type name of an option selects a conversion. "PATH" gets `expand_home`. "DURATION"
+/// accepts a unit and yields seconds, and "SECONDS" also requires that they are whole.
 caf::error parse_command_line(CLI::App& app, int argc, char** argv);
 
 /// Prints the error to standard error, and returns `bad_arguments` for `invalid_argument` and `failed` for other errors. For

@@ -35,12 +35,14 @@ void add_common(CLI::App& app, common_program_options& options) {
 }
 
 void add_node_options(CLI::App& app, node_program_options& options) {
-  app.add_option("--config-file", options.config_file, "The cluster file");
+  app.add_option("--config-file", options.config_file, "The cluster file")->type_name("PATH");
   app.add_option("--node", options.node, "This node's name in the cluster file");
-  app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->required();
+  app.add_option("--data-dir", options.data_directory, "Directory for this node's durable state")->type_name("PATH")->required();
   add_group_option(app, options);
-  app.add_option("--secret-file", options.secret_file,
-                 "Overrides secret-file of the cluster file, unless the given file has no content");
+  app
+    .add_option("--secret-file", options.secret_file,
+                "Overrides secret-file of the cluster file, unless the given file has no content")
+    ->type_name("PATH");
   app.add_flag("--export-state", options.exports_state,
                "Only add a snapshot of the node's database to its data directory, for synod-ctl restore");
 }
@@ -71,8 +73,10 @@ caf::error parse_embedding_options(node_program_options& options, int argc, char
 caf::error parse_options(dev_program_options& options, int argc, char** argv) {
   CLI::App app{"Runs a whole Synod cluster in one process, for development and experiments.", "synod-dev"};
   app.add_option("--nodes", options.nodes, "Number of nodes")->check(CLI::Range(1, 9))->capture_default_str();
-  app.add_option("--data-dir", options.data_directory,
-                 "Where the nodes keep their data (default: a temporary directory, deleted at exit)");
+  app
+    .add_option("--data-dir", options.data_directory,
+                "Where the nodes keep their data (default: a temporary directory, deleted at exit)")
+    ->type_name("PATH");
   app.add_option("--resp-port", options.first_port, "Redis port of the first node; the other nodes use the following ports")
     ->check(CLI::Range(1, 65527))
     ->capture_default_str();
@@ -81,7 +85,8 @@ caf::error parse_options(dev_program_options& options, int argc, char** argv) {
       "--http-port", options.http_port,
       "Port for the web UI, and for the health checks and metrics of all nodes (default: one below the first Redis port)")
     ->check(CLI::Range(0, 65535));
-  app.add_option("--config-file", options.config_file, "Run the nodes of this cluster file (default: every node has every role)");
+  app.add_option("--config-file", options.config_file, "Run the nodes of this cluster file (default: every node has every role)")
+    ->type_name("PATH");
   add_group_option(app, options);
   app.add_flag(
     "--in-container", options.in_container,

@@ -28,6 +28,30 @@ bool is_name(const std::string& text) {
   });
 }
 
+bool is_toml_value(const std::string& text) {
+  try {
+    return !toml::parse("key = " + text).empty();
+  } catch (const toml::parse_error&) {
+    return false;
+  }
+}
+
+/// Returns an addition to a syntax error in this line if its value lacks quotes, as in `timeout = 500ms`, or an empty string.
+std::string advice_on_quotes(std::string_view text, size_t number) {
+  std::istringstream lines{std::string{text}};
+  std::string line;
+  while (number-- > 0)
+    std::getline(lines, line);
+  line = line.substr(0, line.find('#'));
+  line.erase(line.find_last_not_of(" \t\r") + 1);
+  auto start = line.contains('=') ? line.find_first_not_of(" \t", line.find('=') + 1) : line.npos;
+  if (start == line.npos || line.find_first_of("\"'{") != line.npos || is_toml_value(line.substr(start)))
+    return {};
+  auto value = line.substr(start);
+  auto is_plain = value.front() != '[' && std::ranges::all_of(value, [](char letter) { return letter >= ' ' && letter <= '~'; });
+  return "; a text, a size or a duration needs straight quotes" + (is_plain ? ": \"" + value + '"' : std::string{});
+}
+
 /// Parses one cluster file and stops at the first error.
 class reader {
 public:
@@ -56,7 +80,7 @@ public:
       check_groups(document);
       return std::move(result_);
     } catch (const toml::parse_error& problem) {
-      return error(problem.source(), std::string{problem.description()});
+      return error(problem.source(), std::string{problem.description()} + advice_on_quotes(text, problem.source().begin.line));
     } catch (const caf::error& problem) {
       return problem;
     }
@@ -190,7 +214,8 @@ private:
   std::chrono::milliseconds read_duration(const toml::node& value, const std::string& key, std::chrono::milliseconds max) const {
     const option_spec spec{key, option_spec::kind::duration, "", "", 0, max.count()};
     std::variant<int64_t, std::string> parsed;
-    if (auto problem = option_values::parse(spec, text(value, spec.name), parsed))
+    auto given = value.is_integer() ? std::to_string(value.as_integer()->get()) : text(value, key);
+    if (auto problem = option_values::parse(spec, given, parsed))
       refuse(value.source(), "key '" + key + "': " + *problem);
     return std::chrono::milliseconds{std::get<int64_t>(parsed)};
   }
@@ -199,7 +224,11 @@ private:
   std::filesystem::path path_in(const toml::node& value, const std::string& key) const {
     if (text(value, key).empty())
       refuse(value.source(), "key '" + key + "': expected the path of a file, found an empty string");
-    return std::filesystem::path{file_}.parent_path() / text(value, key);
+    auto directory = std::filesystem::path{file_}.parent_path();
+    auto path = expand_home(text(value, key), directory);
+    if (!path)
+      refuse(value.source(), "key '" + key + "': " + text_of(path.error()));
+    return directory / *path;
   }
 
   void read_named_secret(const toml::node& value) {
@@ -315,7 +344,7 @@ private:
   void read_option(const toml::node& node, const std::string& table_name, const option_spec& spec, option_values& into) {
     std::string as_text;
     auto is_plain_number = spec.type == option_spec::kind::number || spec.type == option_spec::kind::bytes;
-    if (node.is_integer() && is_plain_number)
+    if (node.is_integer() && (is_plain_number || spec.type == option_spec::kind::duration))
       as_text = std::to_string(node.as_integer()->get());
     else if (node.is_boolean() && spec.type == option_spec::kind::flag)
       as_text = node.as_boolean()->get() ? "true" : "false";

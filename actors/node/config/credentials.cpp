@@ -1,7 +1,10 @@
 #include "synod/actors/node/config/credentials.hpp"
 
 #include "synod/actors/node/config/config_files.hpp"
+#include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/machine/state_machine.hpp"
+#include "synod/actors/role/registry.hpp"
 
 #include <spdlog/fmt/chrono.h>
 #include <spdlog/spdlog.h>
@@ -67,8 +70,30 @@ std::optional<std::string> check_dates(const tls_files& files, const validity& c
 
 } // namespace
 
-credentials::credentials(std::shared_ptr<const cluster> config, std::shared_ptr<spdlog::logger> log)
-  : config_{std::move(config)}, log_{std::move(log)}, keys_{std::make_shared<cluster_keys>(*config_)} {}
+std::set<std::string> deniable_commands(const cluster& config, const registry& known) {
+  auto* machine = known.machine(config.state_machine);
+  if (!machine || config.users_file.empty())
+    return {};
+  std::set<std::string> names;
+  for (auto& [name, role] : known.roles())
+    if (role.deniable_commands && !config.nodes_with(name).empty())
+      names.insert_range(role.deniable_commands(*machine->make(config.machine_options, 0)));
+  return names;
+}
+
+caf::expected<user_table> read_users(const std::filesystem::path& file, const std::set<std::string>& commands) {
+  auto text = read_config_file(file, others_may::read);
+  if (!text)
+    return text.error();
+  return user_table::parse(*text, file.string(), commands);
+}
+
+credentials::credentials(std::shared_ptr<const cluster> config, std::shared_ptr<spdlog::logger> log,
+                         std::set<std::string> commands)
+  : config_{std::move(config)},
+    log_{std::move(log)},
+    keys_{std::make_shared<cluster_keys>(*config_)},
+    commands_{std::move(commands)} {}
 
 caf::error credentials::load(bool needs_users, bool needs_certificate) {
   sources_.push_back({"secret-file", {config_->secret_file}, &credentials::load_secrets});
@@ -157,10 +182,7 @@ std::string credentials::secret_ids() const {
 }
 
 caf::expected<std::string> credentials::load_users() {
-  auto text = read_config_file(config_->users_file, others_may::read);
-  if (!text)
-    return text.error();
-  auto table = user_table::parse(*text, config_->users_file.string());
+  auto table = read_users(config_->users_file, commands_);
   if (!table)
     return table.error();
   if (table->size() == 0)

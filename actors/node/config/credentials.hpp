@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -20,6 +21,13 @@ class logger;
 }
 
 namespace synod {
+
+class registry;
+
+/// Returns the commands that the users file may deny, or an empty set if this program cannot know them.
+std::set<std::string> deniable_commands(const cluster& config, const registry& known);
+/// Reads a users file. Returns an error that names the file and the line. See `user_table::parse` for `commands`.
+caf::expected<user_table> read_users(const std::filesystem::path& file, const std::set<std::string>& commands);
 
 /// Loads the files that `secret-file`, `users-file` and `[resp-tls]` name, and reloads them when their content changes.
 ///
@@ -31,7 +39,8 @@ public:
   static constexpr std::chrono::milliseconds poll_interval{500};
   static constexpr std::chrono::days expiry_notice{14}; ///< a certificate that expires within this time is reported
 
-  credentials(std::shared_ptr<const cluster> config, std::shared_ptr<spdlog::logger> log);
+  /// `commands` is the result of `deniable_commands`.
+  credentials(std::shared_ptr<const cluster> config, std::shared_ptr<spdlog::logger> log, std::set<std::string> commands = {});
 
   /// Loads the files for the first time. Returns an error that names the file. A process needs users and certificates only for a
   /// role's port or an HTTP port.
@@ -74,6 +83,7 @@ private:
   std::shared_ptr<const cluster> config_;
   std::shared_ptr<spdlog::logger> log_;
   std::shared_ptr<cluster_keys> keys_;
+  std::set<std::string> commands_;
   mutable std::mutex mutex_; // for the following members; only the polling thread changes them, except for `is_requested_`
   std::vector<source> sources_;
   std::shared_ptr<const user_table> users_;

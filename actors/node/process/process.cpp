@@ -109,7 +109,8 @@ caf::error process::load_credentials(const std::string& node, bool connects) {
     needs_users |= hosted.serves_clients() || (hosted.http && !is_loopback(hosted.http->host) && has_http_logins);
     needs_certificate |= hosted.serves_clients() || (hosted.http && config_->http_tls);
   }
-  credentials_.emplace(config_, options_.make_log(node));
+  credentials_.emplace(config_, options_.make_log(node),
+                       needs_users ? deniable_commands(*config_, known_) : std::set<std::string>{});
   if (auto problem = credentials_->load(needs_users, needs_certificate)) {
     credentials_.reset();
     return problem;

@@ -29,15 +29,17 @@ int main(int argc, char** argv) try {
   app.footer("A schema with your own SQL functions or collations needs the library's functions in conversion.hpp instead.");
   app.set_version_flag("--version", synod::release_version);
   auto* to_backup = app.add_subcommand("to-backup", "Checks a database, and writes a backup for synod-ctl restore");
-  to_backup->add_option("DATABASE", source, "An SQLite file, or a file with the output of its .dump")->required();
+  to_backup->add_option("DATABASE", source, "An SQLite file, or a file with the output of its .dump")
+    ->type_name("PATH")
+    ->required();
   to_backup->add_option("MACHINE", machine, "The name of the state machine, as in the cluster file")->required();
-  to_backup->add_option("BACKUP", target, "The file to create")->required();
+  to_backup->add_option("BACKUP", target, "The file to create")->type_name("PATH")->required();
   to_backup->add_flag_callback(
     "--no-foreign-keys", [&] { options.foreign_keys = false; },
     "Accepts rows without their parent; only for a state machine with the option foreign_keys = false");
   auto* to_database = app.add_subcommand("to-database", "Writes the contents of a backup to a plain SQLite file");
-  to_database->add_option("BACKUP", source, "A file from synod-ctl backup")->required();
-  to_database->add_option("DATABASE", target, "The file to create")->required();
+  to_database->add_option("BACKUP", source, "A file from synod-ctl backup")->type_name("PATH")->required();
+  to_database->add_option("DATABASE", target, "The file to create")->type_name("PATH")->required();
   app.require_subcommand(1);
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);

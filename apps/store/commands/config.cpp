@@ -1,4 +1,5 @@
 // The settings of CONFIG that are replicated state. A gateway passes CONFIG GET and CONFIG SET on under these names.
+#include "synod/actors/role/units.hpp"
 #include "synod/apps/store/commands/parsing.hpp"
 #include "synod/apps/store/commands/replies.hpp"
 #include "synod/apps/store/commands/table.hpp"
@@ -7,19 +8,19 @@ namespace synod::redis {
 
 namespace {
 
-size_t memory_in(std::string_view name, std::string_view value) {
-  auto bytes = parse_memory(value);
-  if (!bytes)
+size_t memory_in(const machine& m, std::string_view name, std::string_view value) {
+  auto bytes = m.has_safe_defaults() ? parse_size(value) : parse_memory(value);
+  if (!bytes || *bytes < 0)
     refuse(errors::invalid_setting(name, "argument must be a memory value"));
   return static_cast<size_t>(*bytes);
 }
 
 /// A limit below the present size is allowed, and deletes nothing.
 void set_max_memory(machine& m, std::string_view name, std::string_view value) {
-  if (memory_in(name, value) == 0)
+  if (memory_in(m, name, value) == 0)
     refuse(errors::invalid_setting(
       name, "0 is refused, because a store without a limit could exhaust the memory of all replicas at once"));
-  m.bounds().store_bytes = memory_in(name, value);
+  m.bounds().store_bytes = memory_in(m, name, value);
 }
 
 void set_change_filter(machine& m, std::string_view name, std::string_view value) {
@@ -30,9 +31,9 @@ void set_change_filter(machine& m, std::string_view name, std::string_view value
 }
 
 void set_feed_limit(machine& m, std::string_view name, std::string_view value) {
-  if (memory_in(name, value) > m.bounds().store_bytes)
+  if (memory_in(m, name, value) > m.bounds().store_bytes)
     refuse(errors::invalid_setting(name, "argument must not exceed maxmemory"));
-  m.changes().feed.set_limit(memory_in(name, value));
+  m.changes().feed.set_limit(memory_in(m, name, value));
   m.changes().wake(0, change_feed_key, value_type::stream); // Waiting readers may have to get an error.
 }
 
@@ -50,13 +51,13 @@ void set_script_work(machine& m, std::string_view name, std::string_view value) 
 }
 
 void set_script_memory(machine& m, std::string_view name, std::string_view value) {
-  m.bounds().script_bytes = setting_between(name, memory_in(name, value), 1u << 20, store_limits::max_script_bytes);
+  m.bounds().script_bytes = setting_between(name, memory_in(m, name, value), 1u << 20, store_limits::max_script_bytes);
   m.on_new_limit(limit_warning::memory);
 }
 
 /// Larger values that exist stay readable.
 void set_bulk_limit(machine& m, std::string_view name, std::string_view value) {
-  m.bounds().bulk_bytes = setting_between(name, memory_in(name, value), 1u << 20, store_limits::max_bulk_bytes);
+  m.bounds().bulk_bytes = setting_between(name, memory_in(m, name, value), 1u << 20, store_limits::max_bulk_bytes);
 }
 
 void set_receipt_keys(machine& m, std::string_view name, std::string_view value) {

@@ -75,7 +75,6 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
 
 gateway::behavior_type gateway::make_behavior() {
   install_error_handlers(*this, environment_);
-  check_denied_commands();
   set_exit_handler([this](caf::exit_msg& exit_message) { on_exit_message(exit_message); });
   now_ = rate_.since = clock().now();
   readiness_.start(now_);
@@ -106,14 +105,6 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
   return result;
 }
 
-/// A misspelled name would silently deny nothing. It is no error, because another release may have that command.
-void gateway::check_denied_commands() {
-  for (auto& name : access_.users() ? access_.users()->denied_commands() : std::set<std::string>{})
-    if (!profile_.commands.find(name))
-      environment_->log().warn("gateway knows no command {0}, which the users file denies; check its spelling; command={0}",
-                               name);
-}
-
 void gateway::on_tick() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   auto now = now_ = clock().now();
@@ -125,10 +116,8 @@ void gateway::on_tick() {
   clients_.on_tick(session_.refusal(), timeout_grace());
   if (sentinel_)
     sentinel_->on_tick();
-  if (access_.replace_users(environment_->users())) {
-    check_denied_commands();
+  if (access_.replace_users(environment_->users()))
     clients_.renew_logins();
-  }
   warnings_.flush(now);
   replicas_.send_acks(*this);
   flush();

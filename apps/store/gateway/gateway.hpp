@@ -129,7 +129,6 @@ private:
   void fail(ticket origin, session_failure failure, std::string_view why) override;
 
   void on_tick();
-  void check_denied_commands();
   void flush();
   void note_idle_without_session();
   void on_opened(const message<schema::Opened>& opened);

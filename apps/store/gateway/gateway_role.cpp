@@ -104,6 +104,29 @@ std::optional<std::string> check_gateway_limits(const cluster& config) {
                      in_flight, replica_limit);
 }
 
+std::optional<std::string> check_gateway_options(const cluster& config) {
+  if (config.options_of("gateway").text("master-names").find_first_of(",;") != std::string::npos)
+    return "key 'master-names': a comma or semicolon would be part of a name: expected names that only spaces separate";
+  return check_gateway_limits(config);
+}
+
+std::vector<std::string> deniable_commands(state_machine& machine) {
+  auto of_machine = machine.traits().commands;
+  const gateway_commands known{local_commands(), of_machine};
+  std::vector<std::string> names;
+  auto add = [&](const command_spec& spec) {
+    if (auto* found = known.find(spec.name); found && found->needs != gateway_command::requirement::nothing)
+      names.emplace_back(spec.name);
+  };
+  std::ranges::for_each(of_machine, add); // includes its subcommands
+  for (auto& command : known) {
+    add(command.spec);
+    if (command.subcommands)
+      std::ranges::for_each(command.subcommands(), add, &gateway_command::spec);
+  }
+  return names;
+}
+
 } // namespace
 
 role_definition gateway_role() {
@@ -126,10 +149,11 @@ role_definition gateway_role() {
      {"request-timeout", kind::duration, "5s",
       "a command fails after this time on a node that is unready for writes, and after four times this time on any node", 10}},
     spawn_gateway<gateway>,
-    check_gateway_limits};
+    check_gateway_options};
   role.drains = true;
   role.ports = {{.key = "resp"}, {.key = "sentinel", .is_optional = true}};
   role.wants_health = true;
+  role.deniable_commands = deniable_commands;
   return role;
 }
 

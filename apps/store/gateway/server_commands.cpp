@@ -1,4 +1,5 @@
 // The commands for administrators: CONFIG, SLOWLOG and LATENCY.
+#include "synod/actors/role/units.hpp"
 #include "synod/apps/store/gateway/local_commands.hpp"
 #include "synod/apps/store/protocol/redis_text.hpp"
 
@@ -158,7 +159,8 @@ bool is_memory_setting(std::string_view name) {
 
 std::optional<std::string> check_memory_setting(schema::NodeStatus::Reader status, bool has_replica, std::string_view name,
                                                 std::string_view value) {
-  auto bytes = static_cast<uint64_t>(redis::parse_memory(value).value_or(0)); // The store refuses 0 and malformed values.
+  auto bytes =
+    static_cast<uint64_t>(std::max<int64_t>(0, parse_size(value).value_or(0))); // The store refuses 0 and malformed values.
   std::vector<schema::ReplicaFacts::MemorySetting::Reader> all;
   auto has_report = false;
   for (auto role : status.getRoles()) {

@@ -23,10 +23,10 @@ caf::expected<server_access> access_to(redis_url url, const import_options::logi
   if (!options.user.empty())
     url.user = options.user;
   if (!options.password_file.empty()) {
-    auto text = read_config_file(options.password_file);
+    auto text = read_password(options.password_file);
     if (!text)
       return text.error();
-    url.password = text->substr(0, text->find_first_of("\r\n"));
+    url.password = *text;
   } else if (auto* password = std::getenv(variable); password && url.password.empty()) {
     url.password = password;
   }

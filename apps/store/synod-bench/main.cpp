@@ -6,6 +6,7 @@
 #include "synod/actors/node/command_line/terminal_progress.hpp"
 #include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/units.hpp"
 #include "synod/actors/transport/certificates.hpp"
 #include "synod/messages/versions.hpp"
 
@@ -43,17 +44,14 @@ bool parse_target(const std::string& text, options::endpoint& into) {
 
 /// Parses BYTES or MIN-MAX. Returns false if the text is invalid.
 bool parse_value_bytes(const std::string& text, options& into) {
-  unsigned long long min_bytes = 0, max_bytes = 0;
-  int end = 0;
-  if (std::sscanf(text.c_str(), "%llu-%llu%n", &min_bytes, &max_bytes, &end) == 2 && text[static_cast<size_t>(end)] == '\0') {
-    into.min_value_bytes = min_bytes;
-    into.max_value_bytes = max_bytes;
-  } else if (std::sscanf(text.c_str(), "%llu%n", &min_bytes, &end) == 1 && text[static_cast<size_t>(end)] == '\0') {
-    into.min_value_bytes = into.max_value_bytes = min_bytes;
-  } else {
+  auto dash = text.find('-');
+  auto min_bytes = synod::parse_size(text.substr(0, dash));
+  auto max_bytes = dash == text.npos ? min_bytes : synod::parse_size(text.substr(dash + 1));
+  if (!min_bytes || !max_bytes || *min_bytes > *max_bytes)
     return false;
-  }
-  return text[0] != '-' && into.min_value_bytes <= into.max_value_bytes && into.max_value_bytes <= options::max_value;
+  into.min_value_bytes = static_cast<size_t>(*min_bytes);
+  into.max_value_bytes = static_cast<size_t>(*max_bytes);
+  return into.max_value_bytes <= options::max_value;
 }
 
 /// Parses uniform, zipfian or zipfian:THETA. Returns false if the text is invalid.
@@ -82,20 +80,24 @@ struct credential_files {
 
 void add_credential_options(CLI::App& app, options& settings, credential_files& files) {
   app.add_option("--user", settings.user, "Logs in as this user, if there is a password")->capture_default_str();
-  app.add_option("--password-file", files.password, "File with the password in its first line (default: $SYNOD_PASSWORD)");
+  app.add_option("--password-file", files.password, "File with the password in its first line (default: $SYNOD_PASSWORD)")
+    ->type_name("PATH");
   auto* tls = app.add_flag("--tls", files.tls, "Connects with TLS and verifies the server's certificate");
   app.add_option("--tls-authorities", files.authorities, "PEM file with the trusted authorities (default: the system's)")
+    ->type_name("PATH")
     ->needs(tls);
-  auto* certificate = app.add_option("--tls-certificate", files.certificate, "PEM file with a client certificate")->needs(tls);
-  certificate->needs(app.add_option("--tls-key", files.key, "PEM file with the key of that certificate")->needs(certificate));
+  auto* certificate =
+    app.add_option("--tls-certificate", files.certificate, "PEM file with a client certificate")->type_name("PATH")->needs(tls);
+  certificate->needs(
+    app.add_option("--tls-key", files.key, "PEM file with the key of that certificate")->type_name("PATH")->needs(certificate));
 }
 
 caf::error load_credentials(const credential_files& files, options& into) {
   if (!files.password.empty()) {
-    auto text = synod::read_config_file(files.password);
+    auto text = synod::read_password(files.password);
     if (!text)
       return text.error();
-    into.password = text->substr(0, text->find_first_of("\r\n"));
+    into.password = *text;
   } else if (auto* variable = std::getenv("SYNOD_PASSWORD")) {
     into.password = variable;
   }
@@ -190,12 +192,14 @@ int main(int argc, char** argv) {
                 "Total commands per second; latency counts from the time when a command was due (default: unlimited)")
     ->check(CLI::Range(0.001, 1e8));
   auto* by_time = app.add_option("--seconds", seconds, "Duration of the measurement")
+                    ->type_name("DURATION")
                     ->check(CLI::Range(0.1, max_seconds))
                     ->capture_default_str();
   app.add_option("--requests", settings.requests, "Number of commands to measure, instead of --seconds")
     ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 40))
     ->excludes(by_time);
   app.add_option("--warm-up", warm_up, "Seconds of load before anything is measured")
+    ->type_name("DURATION")
     ->check(CLI::Range(0.0, max_seconds))
     ->capture_default_str();
   app.add_option("--reads", settings.reads_percent, "Percent of the commands that are GET, the others are SET")
@@ -211,8 +215,8 @@ int main(int argc, char** argv) {
                "For Redis with replicas: sends WAIT 1 0 with each write or pipeline, and counts its time");
   app.add_flag("--fill", settings.fill, "Writes each key once before anything is measured");
   app.add_option("--seed", settings.seed, "Random seed; the same seed gives the same commands")->capture_default_str();
-  app.add_option("--histogram", histogram, "Writes FILE.writes.hgrm and FILE.reads.hgrm, for HdrHistogram's plotters")
-    ->type_name("FILE");
+  app.add_option("--histogram", histogram, "Writes PATH.writes.hgrm and PATH.reads.hgrm, for HdrHistogram's plotters")
+    ->type_name("PATH");
   credential_files credentials;
   add_credential_options(app, settings, credentials);
   app.add_flag("--json", json, "Prints the results as JSON");

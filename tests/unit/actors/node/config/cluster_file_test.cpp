@@ -79,8 +79,11 @@ TEST_CASE("an error in a cluster file names file, line, key, what was found and 
               "file.conf:12: key 'window' in [replica]: the value has the wrong type (string)");
   CHECK_ERROR(valid + "[[node]]\nname = \"..\"\n", "'..' cannot be the name of a data directory");
   CHECK_ERROR(valid + "[replica]\nwindow = 0\n", "out of range (1 to 1024)");
-  CHECK_ERROR(valid + "[leader]\nping-interval = \"5 minutes\"\n", "expected a duration like");
-  CHECK_ERROR(valid + "[leader]\nping-interval = 5\n", "wrong type");
+  CHECK_ERROR(valid + "[leader]\nping-interval = \"5 weeks\"\n", "expected a duration");
+  CHECK_ERROR(valid + "[leader]\nping-interval = 5\n", "with one unit");
+  CHECK_ERROR(valid + "[leader]\nping-interval = 500ms # comment\n", "needs straight quotes: \"500ms\"");
+  CHECK_ERROR(valid + "[gateway]\nmaster-names = 'one, two'\n", "only spaces separate");
+  CHECK(error_of("drain-time = 0\n" + valid + "[gateway]\nidle-timeout = 0\n") == "no error");
   CHECK_ERROR(valid + "[gateway]\nidle-timeout = \"9999999h\"\n", "'9999999h' is out of range (0 to 315360000000 ms)");
   CHECK_ERROR(valid + "[gateway]\nidle-timeout = \"87601h\"\n", "out of range");
   CHECK(error_of(valid + "[gateway]\nidle-timeout = \"87600h\"\n") == "no error");
@@ -137,7 +140,7 @@ TEST_CASE("a mutated cluster file is read or refused") {
 
 std::string error_with_secret(const std::string& text) {
   test::temporary_directory scratch;
-  std::ofstream{scratch.path() / "secret"} << "sixteen or more bytes";
+  std::ofstream{scratch.path() / "secret"} << "0123456789abcdef";
   std::filesystem::permissions(scratch.path() / "secret", std::filesystem::perms{0600});
   return error_of("secret-file = '" + (scratch.path() / "secret").string() + "'\n" + text);
 }
@@ -169,15 +172,15 @@ TEST_CASE("the secret file is relative to the cluster file and must not be world
   auto error = [&] { return text_of(read().error()); };
   auto write = [&](const std::string& secret) { std::ofstream{secret_path} << secret; };
   CHECK(error() == file + ":1: key 'secret-file': " + secret_path + ": cannot be read: No such file or directory");
-  write("sixteen or more bytes \r\n\n# a comment of some length\nand a second secret");
+  write("0123456789abcdef \r\n\n# a comment of some length\nfedcba9876543210");
   std::filesystem::permissions(secret_path, std::filesystem::perms{0644});
   CHECK(error().starts_with(file + ":1: key 'secret-file': " + secret_path + ": everybody on this host can read it"));
   std::filesystem::permissions(secret_path, std::filesystem::perms{0640});
   REQUIRE(read());
-  CHECK(read()->secrets == std::vector<std::string>{"sixteen or more bytes", "and a second secret"});
-  write("too short\n");
+  CHECK(read()->secrets == std::vector<std::string>{"0123456789abcdef", "fedcba9876543210"});
+  write("012345678\n");
   CHECK(
-    error().starts_with(file + ":1: key 'secret-file': " + secret_path + ": expected 16 to 1024 bytes in each line, found 9"));
+    error().starts_with(file + ":1: key 'secret-file': " + secret_path + ":1: expected 16 to 1024 bytes in each line, found 9"));
   write("");
   CHECK(error().contains("found 0"));
   write(std::string(1025, 'x'));
@@ -191,10 +194,10 @@ TEST_CASE("--secret-file overrides the key secret-file, whose file then need not
   test::temporary_directory scratch;
   auto file = (scratch.path() / "cluster.conf").string(), given = (scratch.path() / "given").string();
   std::ofstream{file} << "secret-file = \"not there\"\n" << valid;
-  std::ofstream{given} << "given in another way\n";
+  std::ofstream{given} << "0123456789abcdef\n";
   std::filesystem::permissions(given, std::filesystem::perms{0400});
   REQUIRE(read_cluster(file, test::with_strings(), given));
-  CHECK(read_cluster(file, test::with_strings(), given)->secrets.at(0) == "given in another way");
+  CHECK(read_cluster(file, test::with_strings(), given)->secrets.at(0) == "0123456789abcdef");
   CHECK(text_of(read_cluster(file, test::with_strings(), file).error()).contains("--secret-file: " + file + ": everybody"));
   auto empty = (scratch.path() / "empty").string();
   std::ofstream{empty} << "\n";
