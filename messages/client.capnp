@@ -116,9 +116,9 @@ struct Reply {
     verbatim @8;             # `bulk` is a format of three letters, a colon and a text
     encoded @9;              # `bulk` is a typed result that is too large for arrays; only the library can decode it
   }
-  errorKind @8 :ErrorKind;   # for `error`, from rules 2 on; the text proves nothing, because a state machine can return any text
+  errorKind @8 :ErrorKind;   # for `error`; the text proves nothing, because a state machine can return any text
   enum ErrorKind {
-    unmarked @0;             # under rules 1, or an error of the replica that has none of these meanings
+    unmarked @0;             # the outcome is unknown: the reply was lost, or was kept or sent without its kind
     failed @1;               # the state machine has run the command, and its changes may remain
     refused @2;              # the command has not run
     stale @3;                # the same, because its fencing token is stale

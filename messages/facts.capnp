@@ -73,7 +73,7 @@ struct ReplicaFacts {
   latestSnapshot @15 :UInt64; # its slot_out; 0 without a snapshot
   condition @16 :ReplicaCondition;
   engineChoice @17 :UInt32;  # with `engineVersion`: the engine_choice in use (versions.hpp)
-  engineVersion @18 :UInt32; # before the first choice, the replica's own version; release 1.0.0 leaves it 0 then
+  engineVersion @18 :UInt32; # before the first choice, the replica's own version
   lastInterrupted :group {
     command @19 :Text;       # the name of the latest operation that has failed in place; empty if there is none
     logTime @20 :Int64;      # of that failure, in milliseconds since 1970
@@ -101,10 +101,10 @@ struct GatewayFacts {
   commandsTimedOut @6 :UInt64;
   commandsWaiting @7 :UInt64;
   writeDurations @8 :Histogram;
-  isMaster @9 :Bool;         # the gateway names itself
+  isMaster @9 :Bool;         # unused
   sentinelHost @10 :Text;    # with `sentinelPort`: the node's `sentinel` address; empty if it has none
   sentinelPort @11 :UInt16;
-  appointment @12 :Appointment; # the latest one that the gateway knows; release 1.0 does not set it
+  appointment @12 :Appointment; # the latest one that the gateway knows
   trustsMaster @13 :Bool;    # the appointed gateway answers, and can be the master
   struct Appointment {
     term @0 :UInt64;         # a higher term replaces a lower one; 0 if the gateway knows no master

@@ -68,7 +68,7 @@ struct HeartbeatReply {
   ballot @1 :Paxos.Ballot;   # durably promised; a higher one than the leader's preempts the leader
   p1bBytes @2 :UInt64;       # size of the latest p1b, or of the unwritten pvalues that a p1b must wait for
   waitsForDisk @3 :Bool;     # the current write has taken longer than a ping interval
-  wallClock @4 :Int64;       # of the acceptor's host, milliseconds since 1970; release 1.0 leaves it 0
+  wallClock @4 :Int64;       # of the acceptor's host, milliseconds since 1970
 }
 
 struct AskPreVote {

@@ -157,7 +157,7 @@ struct Health {
   lagMs @22 :UInt32;         # as in Performed
   workingReplicas @23 :List(UInt32); # their late answers say nothing about their distance
   memorySettings @24 :List(Facts.ReplicaFacts.MemorySetting); # of this node's replica
-  leaderBallot @25 :import "paxos.capnp".Ballot; # of `leader`; null from release 1.0
+  leaderBallot @25 :import "paxos.capnp".Ballot; # of `leader`
   raise @26 :RaiseReport;    # only together with `round`; null from release 1.1
   dataBytes @27 :UInt64;     # as in Performed
 }
@@ -253,6 +253,6 @@ struct NodeStatus {
   membersFrom @16 :UInt64;   # the first slot to which `members` applies
   peerMemory @17 :List(Facts.ReplicaFacts.MemorySetting); # those of the connected replicas on other nodes
   isRestored @18 :Bool;      # a restore has created the cluster, which still has only one acceptor
-  preferredLeader @19 :Text; # according to the node's cluster file; empty: none; null from release 1.0, and without roles
+  preferredLeader @19 :Text; # according to the node's cluster file; empty: none; null without roles
   preferenceDelay @20 :Text; # why this node is preferred and does not take over, as in "lacks contact with a member"; may be empty
 }

@@ -66,7 +66,7 @@ struct P1b {
   nextSlot @4 :UInt64;       # ... up to, not including, this one; 0: this chunk is the last
   decidedBelow @5 :UInt64;   # the acceptor knows that every slot below is decided
   pvalues @6 :List(Data);    # each an encoded Pvalue, one per slot, the one with the highest ballot
-  wallClock @7 :Int64;       # like that of HeartbeatReply, for leaders of release 1.0
+  wallClock @7 :Int64;       # like that of HeartbeatReply, for leaders of release 1.1
   firstKept @8 :UInt64;      # lower slots are decided and truncated, so their pvalues are not reported
   full @9 :Bool;             # as in P2b
   doubt @10 :Doubt;          # `pvalues` may lack these votes
@@ -94,7 +94,7 @@ struct P2b {
   ballot @1 :Ballot;
   slots @2 :List(UInt64);    # all slots that one sync made durable
   ackOffset @3 :UInt64;      # flow control: the highest ack offset received from this leader, or 0
-  wallClock @4 :Int64;       # like that of HeartbeatReply, for leaders of release 1.0
+  wallClock @4 :Int64;       # like that of HeartbeatReply, for leaders of release 1.1
   full @5 :Bool;             # free disk space is below the reserve, so the leader should send no new slots
 }
 

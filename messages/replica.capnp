@@ -51,7 +51,7 @@ struct Performed {
   engineChoice @14 :UInt32;  # with `engineVersion`: the engine_choice in use (versions.hpp)
   engineVersion @15 :UInt32;
   memorySettings @16 :List(Facts.ReplicaFacts.MemorySetting); # up to a second old
-  leaderBallot @17 :import "paxos.capnp".Ballot; # of `leader`; null from release 1.0
+  leaderBallot @17 :import "paxos.capnp".Ballot; # of `leader`
   raiseRisk @18 :Text;       # why the newest version might fail commands that work now; usually empty
   dataBytes @19 :UInt64;     # the size of the state in memory, up to a second old; 0 if it is unknown
 }

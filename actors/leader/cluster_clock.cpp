@@ -32,19 +32,6 @@ void cluster_clock::note(node_id node, int64_t wall_clock_ms, time_point now) {
   }
 }
 
-void cluster_clock::on_heartbeat_reply(node_id node, int64_t wall_clock_ms, time_point now) {
-  if (wall_clock_ms > 0 && members_.acceptors().contains(node))
-    with_heartbeat_readings_.insert(node);
-  else
-    with_heartbeat_readings_.erase(node);
-  note(node, wall_clock_ms, now);
-}
-
-void cluster_clock::on_vote(node_id node, int64_t wall_clock_ms, time_point now) {
-  if (!with_heartbeat_readings_.contains(node))
-    note(node, wall_clock_ms, now);
-}
-
 std::optional<cluster_clock::interval> cluster_clock::median(int64_t local_ms, time_point now) {
   node_set sources;
   std::vector<int64_t> offsets;

@@ -41,18 +41,10 @@ public:
   void reconfigure(configuration members) {
     members_ = std::move(members);
     std::erase_if(readings_, [this](auto& reading) { return !members_.acceptors().contains(reading.first); });
-    for (auto node : node_set{with_heartbeat_readings_})
-      if (!members_.acceptors().contains(node))
-        with_heartbeat_readings_.erase(node);
   }
 
   /// Records the wall clock time at which another node sent a message that no disk or interceptor delays.
   void note(node_id node, int64_t wall_clock_ms, time_point now);
-  /// Like `note`. An acceptor of release 1.0 sends 0.
-  void on_heartbeat_reply(node_id node, int64_t wall_clock_ms, time_point now);
-  /// Like `note`, for a p1b or p2b. A delayed vote makes its clock look slow, so it counts only if the acceptor's heartbeat
-  /// replies have no reading.
-  void on_vote(node_id node, int64_t wall_clock_ms, time_point now);
 
   /// Returns the cluster time, or `nullopt` if there never were readings from a promise quorum. Without a quorum of recent
   /// readings, extrapolates the previous result. `local_ms` is the local wall clock.
@@ -80,7 +72,6 @@ private:
   configuration members_;
   std::chrono::milliseconds limit_;
   std::map<node_id, reading> readings_; // of other nodes
-  node_set with_heartbeat_readings_;
   std::optional<estimate> estimate_;
   bool wrong_ = false;
 };

@@ -263,7 +263,6 @@ leader::running_scout* leader::find_scout(uint64_t number) {
 }
 
 void leader::on_p1b(const message<schema::P1b>& p1b) {
-  clock_.on_vote(p1b->getAcceptor(), p1b->getWallClock(), clock().now());
   note_disk_state(p1b->getAcceptor(), p1b->getFull());
   auto* running = find_scout(p1b->getScout());
   if (!running)
@@ -285,7 +284,6 @@ void leader::on_slot_in_doubt(const slot_in_doubt& report) {
 }
 
 void leader::on_p2b(const message<schema::P2b>& p2b) {
-  clock_.on_vote(p2b->getAcceptor(), p2b->getWallClock(), clock().now());
   note_disk_state(p2b->getAcceptor(), p2b->getFull());
   peers_->acceptors.received(p2b->getAcceptor(), p2b->getAckOffset());
   auto under = ballot_of(p2b->getBallot());

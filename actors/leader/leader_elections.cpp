@@ -31,7 +31,7 @@ void leader::send_heartbeats() {
 }
 
 void leader::on_heartbeat_reply(const message<schema::HeartbeatReply>& reply) {
-  clock_.on_heartbeat_reply(reply->getAcceptor(), reply->getWallClock(), clock().now());
+  clock_.note(reply->getAcceptor(), reply->getWallClock(), clock().now());
   deadlines_.on_reply(*reply);
   if (auto promised = ballot_of(reply->getBallot()); promised > ballot_) // An idle leader gets no p2b that would preempt it.
     on_preempted(promised);

@@ -161,7 +161,7 @@ public:
   void query(arguments command, reply result, const context& at) const override {
     auto& entry = entry_of(command);
     if (!entry.is_read)
-      return result.error(std::string{not_a_read_error}, error_kind::REFUSED, at.rules);
+      return result.error(std::string{not_a_read_error}, error_kind::REFUSED);
     if (at.attempt && at.attempt->should_stop())
       return;
     if (!functions_.enclose)
@@ -293,7 +293,7 @@ private:
       auto advice = rules < 2 ? "; a new field needs a raised version"
                               : fmt::format("; expected at most {}, and a list counts as one; a new field needs a raised version",
                                             described_->arity_in(version, entry) - 1);
-      result.error(wrong_arity_error(entry.name) + advice, error_kind::REFUSED, rules);
+      result.error(wrong_arity_error(entry.name) + advice, error_kind::REFUSED);
       return false;
     }
     auto run = [&] { return entry.perform(state_.get(), command, at, {&described_->appended_, version}); };

@@ -2,9 +2,7 @@
 
 #include "synod/actors/client/client.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/messages/reserved_commands.hpp"
 
-#include <algorithm>
 #include <charconv>
 
 namespace synod {
@@ -17,19 +15,6 @@ command_error refusal_of(std::string_view text) {
     if (std::from_chars(&text[1], &text[end], code).ptr == &text[end])
       return command_error{std::string{text.substr(end + 2)}, code};
   return command_error{std::string{text}};
-}
-
-/// Under rules 1, only the text distinguishes a replica's refusals, although a state machine can return the same text.
-error_kind kind_under_first_rules(std::string_view text) {
-  const std::string_view refusals[] = {"ERR unknown command '",
-                                       "ERR wrong number of arguments for '",
-                                       "ERR the session has ended",
-                                       undecodable_prefix,
-                                       not_a_read_error,
-                                       engine_released_error};
-  if (std::ranges::any_of(refusals, [&](auto start) { return text.starts_with(start); }))
-    return error_kind::REFUSED;
-  return text == reserved::stale_error ? error_kind::STALE : error_kind::FAILED;
 }
 
 } // namespace
@@ -48,7 +33,7 @@ void write_reply(const reply_value& value, reply to, uint16_t rules) {
     case reply_value::kind::status:
       return to.status(value.text.c_str());
     case reply_value::kind::error:
-      return to.error(value.text, static_cast<error_kind>(value.integer), rules);
+      return to.error(value.text, static_cast<error_kind>(value.integer));
     case reply_value::kind::integer:
       return to.integer(value.integer);
     case reply_value::kind::bulk:
@@ -91,9 +76,7 @@ const reply_value& unless_error(const reply_value& reply) {
     return reply;
   auto& text = reply.text;
   auto kind = static_cast<error_kind>(reply.integer);
-  if (kind == error_kind::UNMARKED && text.starts_with("ERR the command was performed")) // Its result is lost.
-    throw outcome_unknown{text};
-  switch (kind == error_kind::UNMARKED ? kind_under_first_rules(text) : kind) {
+  switch (kind) {
     case error_kind::REFUSED:
       throw not_performed{text};
     case error_kind::STALE:
@@ -105,6 +88,8 @@ const reply_value& unless_error(const reply_value& reply) {
   }
   if (text.starts_with(refused_prefix))
     throw refusal_of(text.substr(refused_prefix.size()));
+  if (kind == error_kind::UNMARKED)
+    throw outcome_unknown{text};
   if (text == command_failed_error)
     throw command_error{text + " (a node has a log only with the option `logger` or --log-level)"};
   throw command_error{text};

@@ -11,7 +11,7 @@ namespace synod {
 struct leader_info {
   std::string name; ///< of its node
   node_id id = 0;   ///< of its node
-  ballot under{};   ///< the adopted ballot; the default value if only nodes of release 1.0 report the leader
+  ballot under{};   ///< the adopted ballot
 
   bool operator==(const leader_info&) const = default;
 };

@@ -346,8 +346,6 @@ int run(const synod::registry& known, int argc, char** argv) {
                                             "start these nodes first; never removes a member");
   bool is_dry_run = false;
   apply->add_flag("--dry-run", is_dry_run, "Only prints the changes");
-  for (auto* former : {"add-node", "replace-node", "set-address"})
-    app.add_subcommand(former)->group("")->prefix_command(); // An empty group hides a command.
   auto* remove = app.add_subcommand("remove-node", "Removes a member, and waits until its host may be destroyed");
   auto* lead = app.add_subcommand("move-leader", "Makes the leader of the node NAME the active leader");
   auto* spare =
@@ -375,10 +373,6 @@ int run(const synod::registry& known, int argc, char** argv) {
     subcommand->fallthrough(); // Global options may also follow the subcommand.
   if (auto problem = synod::parse_command_line(app, argc, argv))
     return synod::report_error(problem);
-  if (auto* chosen = app.get_subcommands().front(); chosen->get_group().empty())
-    return synod::bad_arguments(chosen->get_name()
-                                + " was replaced by synod-ctl apply: list the node in the cluster file, start it, and run apply. "
-                                  "remove-node removes an old member");
   if (secret->parsed())
     return synod::ctl::make_secret(json);
   if (hash->parsed())

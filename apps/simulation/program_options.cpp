@@ -60,8 +60,6 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
       "Serve a web UI on which you send commands, inject faults and choose scenarios. With --seed, it shows that run instead")
     ->excludes("--trace", "--export", "--runs");
   app.add_option("--http-port", http_port, "Port of the web UI")->needs("--view")->capture_default_str();
-  app.add_flag_callback("--marks", [] { throw CLI::ValidationError{"--marks has a new name: expected --coverage-marks"}; })
-    ->group("");
   app.add_flag("--coverage-marks", prints_marks, "Print how many runs have reached each rare state that the sources mark")
     ->excludes("--trace", "--export", "--view");
   app.add_option("--jobs", jobs, "Number of parallel runs")->check(CLI::Range(1, 1024))->capture_default_str();

@@ -268,12 +268,6 @@ def test_apply_prints_its_plan_and_turns_one_node_into_three(serving):
     assert cluster.client("b").retry("GET", "k") == b"v"
 
 
-@pytest.mark.parametrize("words", ["add-node d", "replace-node c d --node=a", "set-address c host:1"])
-def test_a_former_command_names_its_successor(words):
-    status, _, err = ctl(None, *words.split(), config="missing")
-    assert status == 2 and "was replaced by synod-ctl apply" in err, err
-
-
 def test_a_node_that_missed_the_first_change_starts_with_the_updated_file(cluster):
     cluster.kill("b")
     join(cluster, "d", "a")

@@ -164,8 +164,6 @@ private:
         result_.http_tls = flag(value, name);
       else if (name == "auto-bootstrap")
         result_.auto_bootstrap = flag(value, name);
-      else if (name == "may-found")
-        refuse(key.source(), "key 'may-found' has a new name: expected 'auto-bootstrap'");
       else if (name == "metrics-open")
         result_.metrics_open = flag(value, name);
       else if (name == "drain-time")

@@ -123,6 +123,8 @@ std::optional<std::string> admission::check_running(schema::Hello::Reader hello)
   auto members = configurations_of(hello.getConfigurations());
   if (members.empty())
     return hello.getStanding() == schema::Standing::UNUSABLE ? "its data directory is unusable" : "its data directory is empty";
+  if (auto outdated = check_release(hello))
+    return outdated;
   if (own_.file.id != 0 && hello.getClusterId() != own_.file.id)
     return "it belongs to a different cluster; to join that one, move this data directory aside, and keep it";
   auto file = own_.file;

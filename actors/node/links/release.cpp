@@ -32,7 +32,17 @@ void release::write(schema::Hello::Builder hello) const {
   }
 }
 
+std::optional<std::string> check_release(schema::Hello::Reader hello) {
+  if (hello.getRules() != 1) // Each later release supports newer rules, whichever are in use.
+    return std::nullopt;
+  return fmt::format("node {} runs release 1.0, which cannot work with release {}: upgrade all nodes to 1.1.0 first, or stop all "
+                     "of them before the upgrade",
+                     hello.getNode().cStr(), release_version);
+}
+
 std::optional<std::string> release::conflict_with(schema::Hello::Reader hello) const {
+  if (auto problem = check_release(hello))
+    return problem;
   if (auto problem = layout_conflict(layout_, hello.getLayout().cStr(), "the peer", layout::scope::all))
     return problem;
   auto is_same = [](auto& own, auto other) {

@@ -11,6 +11,9 @@
 
 namespace synod {
 
+/// Returns why the sender's release is too old for this one, or `nullopt` if it is not.
+std::optional<std::string> check_release(schema::Hello::Reader hello);
+
 /// Describes a release in a hello. Two releases must agree on all commands up to the lower of their versions. Otherwise their
 /// replicas would perform the same batch differently, typically because a new command lacks `command_spec::since`.
 class release {

@@ -184,7 +184,7 @@ void failure_service::send_report() {
 /// The position of a quarantined replica proves nothing.
 void failure_service::broadcast(const message<schema::OperationReport>& report) {
   for (auto& to : parts_.replicas)
-    if (understanding_.contains(to.node) && !parts_.is_quarantined())
+    if (!parts_.is_quarantined())
       actor_.send(to.handle, report);
 }
 
@@ -213,11 +213,7 @@ void failure_service::on_tick() {
 
 void failure_service::on_peer(const peer& change) {
   waiting_peers_.erase(change.node);
-  if (change.handle && (!change.newest.is_set() || change.newest.rules >= first_rules_with_failures))
-    understanding_.insert(change.node);
-  else
-    understanding_.erase(change.node);
-  agreement_.keep_reports([this](auto node) { return understanding_.contains(node) || parts_.performed.members().knows(node); });
+  agreement_.keep_reports([this](auto node) { return parts_.replicas.find(node) || parts_.performed.members().knows(node); });
 }
 
 void failure_service::on_report(schema::OperationReport::Reader report) {

@@ -99,7 +99,6 @@ private:
   message<schema::Pvalue> waiting_; // the batch that `admit` has refused last, or null
   failure_agreement::action action_ = failure_agreement::action::wait;
   message<schema::OperationReport> reported_;    // for `waiting_`
-  node_set understanding_;                       // the connected replicas whose release knows OperationReport
   std::map<node_id, slot_number> waiting_peers_; // each with the slot that it waits for
   std::optional<operation_id> overdue_;
   time_point waiting_since_{};      // or since `overdue_` has been set

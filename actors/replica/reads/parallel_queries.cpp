@@ -163,7 +163,7 @@ void parallel_queries::run(thread& used, call& opened) const {
   auto taken = opened.into.taken();
   try {
     used.tasks.call(query, traits.storage);
-    opened.into.mark_error(error_kind::FAILED, opened.at.rules);
+    opened.into.mark_error(error_kind::FAILED);
   } catch (...) {
     parts_.performed.handle_query_exception(opened.command, opened.into, taken);
   }
@@ -187,9 +187,9 @@ void parallel_queries::answer(pending_read& read, call& done) {
   query_sink sink{parts_.outbox, read};
   reply_packer<query_format> one{{read.content->getNumber()}, read.first++, 1, sink};
   if (done.is_stopped())
-    one.next().error("ERR the query was stopped, because the client has closed its side of the connection");
+    one.next().error("ERR the query was stopped, because the client has closed its side of the connection", error_kind::FAILED);
   else if (done.budget.exceeded())
-    one.next().error(query_format::too_large);
+    one.next().error(query_format::too_large, query_format::too_large_kind);
   else
     one.next().copy(done.result->asReader());
   one.finish();

@@ -355,6 +355,17 @@ void execution::for_each(schema::Operations::Reader all, unsigned first, Use use
   }
 }
 
+namespace {
+
+void clear_error_kinds(schema::Reply::Builder result) {
+  result.setErrorKind(error_kind::UNMARKED);
+  if (result.isArray())
+    for (auto element : result.getArray())
+      clear_error_kinds(element);
+}
+
+} // namespace
+
 /// Returns false if the operation is undone.
 bool execution::apply(uint64_t session, uint64_t cid, bool keep_result, const operation& requested, reply output) {
   if (!keep_result)
@@ -376,6 +387,9 @@ bool execution::apply(uint64_t session, uint64_t cid, bool keep_result, const op
   auto written = result.asReader();
   if (output.wanted())
     output.copy(written);
+  output.mark_error(error_kind::FAILED); // Sessions keep the replica's own errors without a kind.
+  if (state_.version.rules < first_rules_with_error_kinds)
+    clear_error_kinds(result);
   if (budget.taken() <= session_table::result_limit_bytes)
     state_.sessions.keep(session, cid, written);
   if (built->sizeInWords() * sizeof(capnp::word) <= result_builder_bytes / 2)
@@ -543,7 +557,7 @@ void execution::apply_to_machine(arguments command, reply result) {
   try {
     runner_.call_machine([&] { state_.machine->apply(aligned_arguments{command, aligns_}, result, context_); });
     failed_writes_ += std::exchange(context_.has_failed_write, false);
-    result.mark_error(error_kind::FAILED, context_.rules);
+    result.mark_error(error_kind::FAILED);
   } catch (const fiber::abandoned&) {
     throw;
   } catch (const storage_error& failure) {
@@ -605,7 +619,7 @@ std::string execution::describe_exception(arguments command) const {
 void execution::reply_with_exception(arguments command, reply result, size_t taken) const {
   mark_rare<"replica: a command throws">();
   result.replace_by_error(command_failed_error, taken);
-  result.mark_error(error_kind::FAILED, state_.version.rules);
+  result.mark_error(error_kind::FAILED);
   if (on_failed)
     on_failed(describe_exception(command));
 }
@@ -659,7 +673,7 @@ void execution::answer_operation(const operation& requested, reply result, query
   } else if (requested.what() == operation::kind::versions) {
     write_versions(requested.texts(), result);
   } else {
-    result.error("ERR only single commands can be read");
+    result.error("ERR only single commands can be read", error_kind::FAILED);
   }
 }
 
@@ -691,7 +705,7 @@ void execution::query_machine(arguments command, reply result, query_mode mode) 
   auto taken = result.taken();
   try {
     runner_.call_machine(query);
-    result.mark_error(error_kind::FAILED, at.rules);
+    result.mark_error(error_kind::FAILED);
   } catch (...) {
     handle_query_exception(command, result, taken);
   }

@@ -230,9 +230,7 @@ private:
   std::string describe_exception(arguments command) const;
   void reply_with_exception(arguments command, reply result, size_t taken) const;
   /// Replies to a command that does not reach the state machine.
-  void refuse(reply result, const std::string& text, error_kind kind = error_kind::REFUSED) const {
-    result.error(text, kind, state_.version.rules);
-  }
+  static void refuse(reply result, const std::string& text, error_kind kind = error_kind::REFUSED) { result.error(text, kind); }
   void write_versions(arguments keys, reply result) const;
   /// How `query_machine` calls the state machine. Both members may be null.
   struct query_mode {

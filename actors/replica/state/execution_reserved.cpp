@@ -31,8 +31,10 @@ void execution::answer_reserved(arguments command, reply result, query_mode mode
     return;
   if (!reserved::includes(command))
     return query_machine(command, result, mode);
-  if (!is_fenced(command))
-    return state_.singletons.query(command, result);
+  if (!is_fenced(command)) {
+    state_.singletons.query(command, result);
+    return result.mark_error(error_kind::FAILED);
+  }
   if (!passes_fence(command))
     return refuse(result, reserved::stale_error, error_kind::STALE);
   query_machine(command.subspan(reserved::fence_words), result, mode);

@@ -15,6 +15,7 @@ namespace synod {
 struct commands_format {
   using schema = synod::schema::CommandReplies;
   static constexpr const char* too_large = "ERR the command was performed, its reply is larger than the limit of 60 MiB";
+  static constexpr auto too_large_kind = error_kind::UNMARKED;
   /// The error that replaces each reply if flow control blocks the client. Null means that replies are sent regardless.
   static constexpr const char* client_too_slow =
     "ERR the command was performed, its reply was not kept: the client reads too slowly";
@@ -31,6 +32,7 @@ struct commands_format {
 struct query_format {
   using schema = synod::schema::QueryReplies;
   static constexpr const char* too_large = "ERR the reply is larger than the limit of 60 MiB";
+  static constexpr auto too_large_kind = error_kind::FAILED;
   static constexpr const char* client_too_slow = nullptr; // Reads wait between messages instead.
 
   uint64_t number;
@@ -149,7 +151,7 @@ private:
     init(before.size());
     for (unsigned i = 0; i + 1 < used_; ++i)
       replies_.setWithCaveats(i, before[i].asReader());
-    replies_[used_ - 1].setError(Format::too_large);
+    reply{replies_[used_ - 1]}.error(Format::too_large, Format::too_large_kind);
   }
 
   void refuse(const char* why) {

@@ -47,7 +47,7 @@ constexpr const char* result_not_kept_error = "ERR the command was performed, it
 
 using error_kind = schema::Reply::ErrorKind;
 
-/// The first version of the rules under which errors have an `error_kind`.
+/// The first version of the rules under which sessions keep the `error_kind` of a reply.
 constexpr uint16_t first_rules_with_error_kinds = 2;
 
 /// Writes the reply to one command. Call at most one setter; the default is nil. Setters copy their argument. On a replica where
@@ -75,14 +75,14 @@ public:
     if (fits(text.size()))
       target_->setError(text.c_str());
   }
-  /// Sets an error that says what has become of the command. `rules` is the version in use.
-  void error(const std::string& text, error_kind kind, uint16_t rules) {
+  /// Sets an error that says what has become of the command.
+  void error(const std::string& text, error_kind kind) {
     error(text);
-    mark_error(kind, rules);
+    mark_error(kind);
   }
   /// Gives an error without a kind this one. Leaves all other replies unchanged.
-  void mark_error(error_kind kind, uint16_t rules) {
-    if (target_ && target_->isError() && rules >= first_rules_with_error_kinds && target_->getErrorKind() == error_kind::UNMARKED)
+  void mark_error(error_kind kind) {
+    if (target_ && target_->isError() && target_->getErrorKind() == error_kind::UNMARKED)
       target_->setErrorKind(kind);
   }
   void integer(int64_t number) {

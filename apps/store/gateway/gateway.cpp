@@ -571,8 +571,7 @@ void gateway::on_gateway_status(const message<schema::RoleStatus>& status) {
   auto is_reachable = [this](auto& at) {
     return !at.host.empty() && at.port != 0 && !(is_loopback(at.host) && options_.spans_hosts);
   };
-  master_choice::report report{
-    .trusts_master = other.getTrustsMaster(), .follows_leader = !other.hasAppointment(), .names_itself = other.getIsMaster()};
+  master_choice::report report{.trusts_master = other.getTrustsMaster()};
   if (is_reachable(address) && other.getCanBeMaster())
     report.as_candidate = {*sender, address, is_reachable(sentinel) ? std::optional{sentinel} : std::nullopt};
   auto appointed = other.getAppointment();

@@ -39,9 +39,6 @@ void master_choice::on_report(node_id from, const report& content) {
     adopt(*content.latest);
   if (is_master() && latest_->term == 1 && content.latest && content.latest->master.node == self_.node)
     latest_->term = 2; // The first appointment is confirmed, so a rival one must lose.
-  auto claims = content.follows_leader && content.names_itself && content.as_candidate;
-  if (claims && (!latest_ || (from == leader_ && from != latest_->master.node))) // Other gateways of its release follow it.
-    adopt({latest_ ? latest_->term + 1 : 1, *content.as_candidate});
   if (latest_ && latest_->master.node == from) {
     vanished_.reset();
     latest_->master = content.as_candidate.value_or(latest_->master); // A restart may change the address.
@@ -124,7 +121,7 @@ bool master_choice::trusts_master() const {
   if (is_master())
     return is_candidate_;
   auto* master = latest_ ? find(latest_->master.node) : nullptr;
-  return master && master->is_audible() && master->as_candidate && (!master->follows_leader || master->names_itself);
+  return master && master->is_audible() && master->as_candidate;
 }
 
 /// Returns whether this gateway looks for a master. One cut link causes no vacancy, because a third gateway trusts the master.
@@ -135,7 +132,7 @@ bool master_choice::is_vacant() const {
 
 /// Sessions without a known owner do not count, because a restart of all nodes leaves such sessions for 2 s.
 bool master_choice::can_appoint_first() const {
-  if (vacant_rounds_ > max_silent_rounds_) // An owner may be unreachable, and a replica of release 1.0 names none.
+  if (vacant_rounds_ > max_silent_rounds_) // An owner may be unreachable.
     return true;
   if (!session_owners_)
     return false;
@@ -147,12 +144,10 @@ bool master_choice::can_appoint_first() const {
 
 /// Returns whether the commands on the master's connections can no longer take effect.
 bool master_choice::is_master_fenced() const {
-  if (auto* master = find(latest_->master.node); master && master->follows_leader && !master->names_itself)
-    return true; // Its release has moved the clients.
   if (session_owners_ && !session_owners_->contains(latest_->master.node) && !session_owners_->contains(0))
     return true;
-  // Readers need a master although full disks prevent the closing. A replica of release 1.0 closes sessions, but reports none.
-  return (disks_stop_writes_ || !session_owners_) && vacant_rounds_ > 2 * max_silent_rounds_;
+  // Readers need a master although full disks prevent the closing.
+  return disks_stop_writes_ && vacant_rounds_ > 2 * max_silent_rounds_;
 }
 
 /// Also true while a restarted master is not ready. Requires an appointment.
@@ -192,7 +187,6 @@ std::vector<master_choice::candidate> master_choice::others() const {
 
 void master_choice::write(schema::GatewayFacts::Builder facts) const {
   facts.setCanBeMaster(is_candidate_);
-  facts.setIsMaster(is_candidate_ && is_master());
   facts.setTrustsMaster(trusts_master());
   auto appointed = facts.initAppointment();
   if (!latest_)

@@ -51,8 +51,6 @@ public:
     std::optional<candidate> as_candidate{}; ///< `nullopt` if it cannot be the master
     std::optional<appointment> latest{};
     bool trusts_master = false;
-    bool follows_leader = false; ///< release 1.0 knows no appointments, and moves its clients after each election
-    bool names_itself = false;
   };
   struct change {
     endpoint from;

@@ -35,7 +35,7 @@ struct key_ready {
   auto operator<=>(const key_ready&) const = default;
 };
 
-/// Precedes a `key_ready`, because clients can choose keys with equal hashes. Gateways of release 1.0 ignore it.
+/// Precedes a `key_ready`, because clients can choose keys with equal hashes.
 struct ready_key_name {
   /// Returns the key if it is short, or else its SHA-256, so that a notification stays small.
   static std::string of(std::string_view key);

@@ -147,17 +147,24 @@ struct ignores_higher_ballots {
   }
 };
 
-/// Drops the clock readings of heartbeat replies, so that those of votes count.
-struct trusts_late_votes {
-  std::optional<caf::message> operator()(leader&, const caf::message& content, const caf::strong_actor_ptr&) {
+/// Replaces the clock reading of a heartbeat reply with that of the acceptor's latest vote.
+class trusts_late_votes {
+public:
+  std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr&) {
+    auto now_ms = self.clock().now().time_since_epoch() / std::chrono::milliseconds{1};
+    if (auto* vote = part<message<schema::P2b>>(content))
+      offsets_ms_[(*vote)->getAcceptor()] = (*vote)->getWallClock() - now_ms;
     auto* reply = part<message<schema::HeartbeatReply>>(content);
-    if (!reply)
+    if (!reply || !offsets_ms_.contains((*reply)->getAcceptor()))
       return content;
     builder<schema::HeartbeatReply> changed;
     changed.setRoot(**reply);
-    changed.getRoot<schema::HeartbeatReply>().setWallClock(0);
+    changed.getRoot<schema::HeartbeatReply>().setWallClock(now_ms + offsets_ms_[(*reply)->getAcceptor()]);
     return caf::make_message(changed.finish());
   }
+
+private:
+  std::map<node_id, int64_t> offsets_ms_;
 };
 
 /// Sends a p2a for a competing proposal in the same slot, as a second commander would.

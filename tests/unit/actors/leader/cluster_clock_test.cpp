@@ -46,17 +46,6 @@ TEST_CASE_FIXTURE(fixture, "two of three clocks give an interval, and one gives 
   CHECK(subject.median(99'000, now) == interval{12'000, 99'000});
 }
 
-TEST_CASE_FIXTURE(fixture, "a vote counts only while its acceptor's heartbeat replies have no reading") {
-  subject.on_vote(2, 10'000, now);
-  CHECK(time(10'000) == 10'000);
-  subject.on_heartbeat_reply(2, 11'000, now);
-  subject.on_vote(2, 12'000, now);
-  CHECK(time(11'000) == 11'000);
-  subject.on_heartbeat_reply(2, 0, now); // The node is back on release 1.0.
-  subject.on_vote(2, 12'000, now);
-  CHECK(time(12'000) == 12'000);
-}
-
 TEST_CASE_FIXTURE(fixture, "readings advance with the steady clock") {
   subject.note(2, 10'000, now);
   subject.note(3, 10'000, now);

@@ -332,10 +332,4 @@ TEST_CASE("the key resp needs the role gateway") {
   CHECK_ERROR(replaced(valid, ", \"gateway\"", ""), "key 'resp': expected also the role 'gateway' on node 'a'");
 }
 
-TEST_CASE("the error for a renamed key has the new name") {
-  auto refused = parse_cluster("may-found = true\n" + valid, "file.conf", test::with_strings());
-  REQUIRE(!refused);
-  CHECK(to_string(refused.error()).contains("has a new name: expected 'auto-bootstrap'"));
-}
-
 } // namespace synod::cluster_file_test

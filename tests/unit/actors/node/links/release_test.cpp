@@ -36,4 +36,14 @@ TEST_CASE("releases that differ in a common version refuse each other, and name 
   }
 }
 
+TEST_CASE("a node of release 1.0 is refused, and one of release 1.1 is not") {
+  builder<schema::Hello> hello;
+  of({}).write(*hello);
+  hello->setNode("b");
+  hello->setRules(2);
+  CHECK_FALSE(of({}).conflict_with(hello->asReader()));
+  hello->setRules(1);
+  CHECK(of({}).conflict_with(hello->asReader()).value().starts_with("node b runs release 1.0"));
+}
+
 } // namespace synod::release_test

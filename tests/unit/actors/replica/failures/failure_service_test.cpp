@@ -39,10 +39,7 @@ struct fixture : replica_fixture {
     service.emplace(actor(), *outside, failure_service::options{0, 4min, 1000}, std::move(stored),
                     failure_service::other_parts{state, running, replicas, [this] { return is_quarantined; },
                                                  [] { return slot_number{1}; }, [this] { ++snapshots; }});
-    connect(rules_versions.newest);
-  }
-  void connect(uint16_t rules) {
-    const peer change{1, "replica", other.ptr(), {rules, 1}};
+    const peer change{1, "replica", other.ptr(), {rules_versions.newest, 1}};
     replicas.renew(*change.as<replica_actor>());
     service->on_peer(change);
   }
@@ -179,14 +176,9 @@ TEST_CASE_FIXTURE(fixture, "the replicas of the slot decide, and not those of th
   CHECK_FALSE(admits());
 }
 
-TEST_CASE_FIXTURE(fixture, "neither a peer of an earlier release nor the peer of a quarantined replica gets reports") {
+TEST_CASE_FIXTURE(fixture, "the peer of a quarantined replica gets no reports") {
   start_with(stuck);
-  SUBCASE("rules 1") {
-    connect(1);
-  }
-  SUBCASE("quarantine") {
-    is_quarantined = true;
-  }
+  is_quarantined = true;
   CHECK_FALSE(admits());
   CHECK(sent().empty());
 }

@@ -152,18 +152,20 @@ TEST_CASE_FIXTURE(serving_fixture, "a master that cannot serve gets no new clien
   CHECK(subject.take_change());
 }
 
-TEST_CASE_FIXTURE(serving_fixture, "a master is replaced after twice the silence if no replica can report its closed session") {
+TEST_CASE_FIXTURE(serving_fixture, "a master is replaced after twice the silence only if full disks keep its session open") {
   subject.on_disconnect(1);
   let_third_distrust();
-  SUBCASE("the replica has release 1.0") {}
+  SUBCASE("no replica reports the sessions") {
+    CHECK(pass(30) == 1);
+  }
   SUBCASE("the disks are full") {
     health->setHasMajority(true);
     health->setAcceptQuorum(2);
     health->initVoters(1);
     own({1, 2, 3});
+    CHECK(pass(20) == 1);
+    CHECK(pass() == 3);
   }
-  CHECK(pass(20) == 1);
-  CHECK(pass() == 3);
 }
 
 TEST_CASE_FIXTURE(serving_fixture, "a higher term wins, and between equal terms the lower id") {
@@ -225,18 +227,6 @@ TEST_CASE_FIXTURE(serving_fixture, "an unready master stays while it serves, and
     subject.on_report(3, {candidate_of(3), appointing(3, 3), true});
   }
   CHECK_FALSE(subject.take_change());
-}
-
-TEST_CASE_FIXTURE(fixture, "a gateway follows a master of release 1.0 for as long as that master names itself") {
-  subject.on_report(3, {candidate_of(3)});
-  subject.on_report(1, {.as_candidate = candidate_of(1), .follows_leader = true, .names_itself = true});
-  CHECK(pass(30) == 1);
-  subject.on_report(1, {.as_candidate = candidate_of(1), .follows_leader = true});
-  CHECK(master() == 3);
-  health->setLastLeader(1);
-  pass();
-  subject.on_report(1, {.as_candidate = candidate_of(1), .follows_leader = true, .names_itself = true});
-  CHECK(master() == 1);
 }
 
 } // namespace synod::master_choice_test
