@@ -102,9 +102,42 @@ std::optional<std::string> find_refusal(caf::scoped_actor& self, const cluster& 
   return 2 * refusals.size() > (only.empty() ? file.nodes.size() : 1) ? std::optional{refusals.front()} : std::nullopt;
 }
 
+/// Decides when `apply` is complete. The members cannot know of a wiped node that is still starting, so they report no change.
+class join_wait {
+public:
+  /// Returns the node that `apply` must wait for, with the reason, or `nullopt`. Warns of nodes that stay silent.
+  std::optional<std::string> find_unjoined(caf::scoped_actor& self, const cluster& file) {
+    std::vector<std::string> silent;
+    for (auto& node : file.nodes) {
+      auto hello = node_connection{self, file, node.address}.hello();
+      if (hello->getNode() != node.name.c_str()) {
+        silent.push_back(node.name);
+      } else if (hello->getStanding() != schema::Standing::RUNNING || hello->getJoins()) {
+        expect_start();
+        return fmt::format("node {} has not joined the cluster", node.name);
+      }
+    }
+    if (silent.empty())
+      return std::nullopt;
+    if (clock::now() < silent_until_)
+      return fmt::format("node {} does not answer, and may be starting", silent.front());
+    print_warning(fmt::format("these nodes do not answer, so their data may be lost: {}", fmt::join(silent, ", ")));
+    return std::nullopt;
+  }
+
+  /// A node that joins restarts its roles, and is silent meanwhile.
+  void expect_start() { silent_until_ = clock::now() + start_time; }
+
+private:
+  static constexpr seconds start_time{10};
+
+  clock::time_point silent_until_ = clock::now() + start_time;
+};
+
 /// Repeats the request until the change is done or refused. Returns the exit status. Continues at another member if the node
 /// stops answering.
 int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, schema::Change::Reader goal, bool json) {
+  using outcome = schema::ChangeState::Outcome;
   std::string shown;
   auto last_reply = clock::now();
   note_interruption();
@@ -112,12 +145,16 @@ int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, s
   change_poller poller;
   configuration wanted;
   std::optional<node_connection> to;
+  static join_wait joins; // A node that is down delays only the first group.
+  auto last_progress = clock::now();
   while (clock::now() - last_reply < change_silence_limit) {
     if (interrupted != 0)
       return stop_waiting("interrupted", poller.state().getConfiguration(),
                           missed || goal.isRaiseVersion() || goal.isReleaseEngine(), json);
-    if (goal.isApply() && (wanted.nodes().empty() || poller.state().getLacksNode()))
-      wanted = identify_nodes(self, file);
+    if (auto state = poller.state();
+        goal.isApply() && (wanted.nodes().empty() || state.getLacksNode() || state.getOutcome() == outcome::DONE))
+      if (auto before = std::exchange(wanted, identify_nodes(self, file)); before.nodes() != wanted.nodes())
+        poller.restart(); // A node that has just started needs time to connect.
     builder<schema::Change> request{4096};
     request.setRoot(goal);
     auto root = request.getRoot<schema::Change>();
@@ -129,10 +166,17 @@ int await_change(caf::scoped_actor& self, const cluster& file, endpoint where, s
       last_reply = clock::now();
       poller.on_reply(state);
       std::string text = state->getText().cStr();
-      if (missed && state->getOutcome() == schema::ChangeState::Outcome::REFUSED)
+      if (missed && state->getOutcome() == outcome::REFUSED)
         text += "; an earlier reply was lost, so the change may have been made; check synod-ctl status";
-      if (state->getOutcome() != schema::ChangeState::Outcome::WAITS)
+      if (state->getLacksNode())
+        joins.expect_start();
+      auto is_applied = goal.isApply() && !goal.getIsDryRun() && state->getOutcome() == outcome::DONE;
+      if (state->getOutcome() == outcome::WAITS)
+        last_progress = clock::now();
+      else if (auto unjoined = is_applied ? joins.find_unjoined(self, file) : std::nullopt; !unjoined)
         return print_outcome(state->getOutcome(), text, json);
+      else if (text = *unjoined; clock::now() - last_progress >= change_silence_limit)
+        return print_outcome(outcome::WAITS, text + "; synod-ctl status shows why", json);
       if (std::exchange(shown, text) != text)
         std::cerr << text << std::endl;
     } else {

@@ -5,11 +5,12 @@ import itertools
 import os
 import shutil
 import signal
+import subprocess
 import time
 
 import pytest
 
-from cluster import EVERY_ROLE, Client, Cluster, Load, ReplyError, free_ports, wait_until
+from cluster import BIN, EVERY_ROLE, Client, Cluster, Load, ReplyError, free_ports, wait_until
 from members import EXTRA, add, change, ctl, file_for, join, refused, replace, restart_joined, start_node, wait_for_exit
 from monitoring import get, series_of
 
@@ -266,6 +267,18 @@ def test_apply_prints_its_plan_and_turns_one_node_into_three(serving):
     assert "stay until synod-ctl remove-node: c" in add(cluster, "b"), "an outdated file"
     cluster.kill("a")
     assert cluster.client("b").retry("GET", "k") == b"v"
+
+
+def test_apply_waits_for_a_wiped_node_that_is_still_starting(cluster):
+    cluster.client("a").retry("SET", "k", "v")
+    cluster.kill("c")
+    shutil.rmtree(cluster.data("c"))
+    command = [os.path.join(BIN, "synod-ctl"), "--config-file=" + cluster.config, "apply"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as applying:
+        assert any("node c does not answer, and may be starting" in line for line in applying.stderr)
+        cluster.launch("c")
+        out, err = applying.communicate(timeout=90)
+    assert applying.returncode == 0 and "configuration 1 applies" in out, out + err
 
 
 def test_a_node_that_missed_the_first_change_starts_with_the_updated_file(cluster):

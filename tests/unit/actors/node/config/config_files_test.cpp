@@ -1,6 +1,7 @@
-#include "support/temporary_directory.hpp"
-
 #include "synod/actors/node/config/config_files.hpp"
+
+#include "temporary_directory.hpp"
+
 #include "synod/actors/role/diagnostics/error_text.hpp"
 
 #include <doctest/doctest.h>
