@@ -1,7 +1,7 @@
 """What the clients of the failover comparison have recorded, and the figures that follow from it.
 
 A client appends one line for each event: WORKLOAD KIND ID HOST TIME [REQUEST_TIME]. Times are seconds of the machine's monotonic clock.
-An id is HOST-NUMBER, with the host that has created the job or write. For a lock, the id is HOST-NAME.
+An id is HOST-NUMBER, with the host that has created the job or write. For a lock, the id is HOST-NAME, and for the mutex that of its token.
 
 | kind | meaning |
 | acknowledged | The library has confirmed a job or a write, or has answered an attempt to acquire a lock. |

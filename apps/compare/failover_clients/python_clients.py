@@ -1,4 +1,4 @@
-"""A producer and a worker of Celery; a writer, a counter and locks of redis-py. ../events.py describes what they record."""
+"""A producer and a worker of Celery; a writer, a counter, locks and a mutex of redis-py. ../events.py describes what they record."""
 
 import os
 import random
@@ -46,6 +46,14 @@ def try_lock(_):
         record("locks", "acquired", f"{HOST}-{name}", request_time)
 
 
+def use_mutex(its_id):
+    """Each release pushes a new token, so a token that arrives twice makes a second holder. A timeout replaces a lost token."""
+    if popped := client.blpop("mutex", 1):
+        record("mutex", "acquired", popped[1].decode())
+        time.sleep(0.1)
+    client.rpush("mutex", its_id)
+
+
 if sys.argv[1:] == ["worker"]:
     Transport._deliver = record_and_deliver
     app.worker_main(["worker", "--pool=solo", f"--hostname={HOST}"])
@@ -53,5 +61,6 @@ else:
     repeat("Celery", enqueue, lacks_tasks)
     repeat("writes", write)
     repeat("locks", try_lock)
+    repeat("mutex", use_mutex, lambda: True)
     count_upwards("redis-py", client)
     keep_worker_running()

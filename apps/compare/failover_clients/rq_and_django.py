@@ -30,7 +30,8 @@ def record_and_pop(cls, *arguments, pop=Queue.lpop.__func__, **options):
 
 if sys.argv[1:] == ["worker"]:
     Queue.lpop = classmethod(record_and_pop)
-    SimpleWorker(["default"], connection=sentinel.master_for("mymaster", socket_connect_timeout=0.5)).work(
+    connect_timeout = client.connection_pool.connection_kwargs.get("socket_connect_timeout")
+    SimpleWorker(["default"], connection=sentinel.master_for("mymaster", socket_connect_timeout=connect_timeout)).work(
         logging_level="WARNING"
     )
 else:
