@@ -10,7 +10,7 @@ import time
 import pytest
 
 from backup_test import Restored, succeeds
-from cluster import Cluster, wait_until
+from cluster import Cluster, ReplyError, wait_until
 from secure_cluster import SecureCluster
 
 
@@ -19,7 +19,6 @@ def figure(client, name):
 
 
 def enqueue(client, *jobs):
-    client("CONFIG", "SET", "synod-receipt-keys", "queue:* celery*")
     client("RPUSH", "queue:a", *jobs)
     return client
 
@@ -52,6 +51,7 @@ def test_only_a_client_that_has_read_its_job_keeps_it(start, has_tls):
 def test_a_running_job_returns_after_a_kill_and_a_restore_but_not_after_a_stop(serving, scratch):
     cluster = serving(Cluster())
     client = enqueue(cluster.client("a"), "stopped", "killed", "waiting")
+    client("CONFIG", "SET", "synod-receipt-keys", "queue:* celery*")
     workers = [start_job(cluster.client("b"))]
     cluster.terminate("b")
     cluster.start("b")
@@ -64,6 +64,41 @@ def test_a_running_job_returns_after_a_kill_and_a_restore_but_not_after_a_stop(s
     restored = serving(Restored("x", backup)).client("x")
     assert jobs_after_settling(restored) == [b"killed", b"waiting"]
     assert restored("CONFIG", "GET", "synod-receipt-keys") == [b"synod-receipt-keys", b"queue:* celery*"]
+
+
+@pytest.mark.parametrize("pop", ["BLPOP k 0", "BLMPOP 0 1 k RIGHT", "BZPOPMIN k 0"])
+def test_waiters_that_leave_just_after_the_push_lose_no_element(cluster, pop):
+    client, waiters = cluster.client("a"), [cluster.client("a") for _ in range(100)]
+    for waiter in waiters:
+        waiter.send(pop.split())
+    wait_until(lambda: figure(client, "blocked_clients") == len(waiters), "all clients wait")
+    is_list = not pop.startswith("BZ")
+    client("RPUSH" if is_list else "ZADD", "k", *(number for number in range(100) for _ in range(1 if is_list else 2)))
+    for waiter in waiters:
+        waiter.sock.shutdown(socket.SHUT_WR)
+    received = sum(waiter.sock.recv(100) != b"" for waiter in waiters)
+    wait_until(lambda: client("LLEN" if is_list else "ZCARD", "k") == 100 - received, "the other elements return")
+    assert received < 50, "waiters that have left get no reply"
+
+
+def test_a_mutex_gets_no_second_token_when_the_node_of_its_holder_dies(serving):
+    cluster = serving(Cluster())
+    client = enqueue(cluster.client("a"), "job")
+    client("RPUSH", "mutex", "token")
+    worker, holder = start_job(cluster.client("b")), cluster.client("b")
+    assert holder("BLPOP", "mutex", 0) == [b"mutex", b"token"]
+    cluster.kill("b")
+    assert jobs_after_settling(client) == [b"job"]
+    assert client("LLEN", "mutex") == 0
+    worker.close()
+
+
+def test_commas_between_patterns_are_refused(cluster):
+    client = cluster.client("a")
+    for patterns in "queue:*,celery*", "jobs, mail":
+        with pytest.raises(ReplyError, match="separate the patterns by spaces"):
+            client("CONFIG", "SET", "synod-receipt-keys", patterns)
+    assert client("CONFIG", "SET", "synod-receipt-keys", r"a\,b") == "OK"
 
 
 def test_one_push_serves_many_waiters_in_few_slots(cluster):

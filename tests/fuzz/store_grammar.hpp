@@ -101,6 +101,7 @@ rpoplpush = <list> <list>
 blpop brpop brpoplpush = <list> <list> <float>
 config|set = synod-receipt-keys * | synod-receipt-keys <pattern> | proto-max-bulk-len 1mb
 gateway|pop gateway|recover = <small> blpop <list> 0 | <small> brpop <list> <list> <float>
+gateway|pop gateway|recover = <small> blmpop 0 <lists> <side> <count>? | <small> bzpopmin <zset> 0
 gateway|settle = <small> <n> | 1 -1 2 -1
 blmpop = <float> <lists> <side> <count>?
 blmove = <list> <list> <side> <side> <float>

@@ -81,6 +81,8 @@ public:
   void send_next(request sent, const std::string& command, duration limit = patience);
   /// Closes the connection, as a client does after its timeout.
   void give_up(request sent) { world_.connections->close(sent); }
+  /// Closes only the client's sending side. A gateway cannot distinguish this from an orderly close.
+  void end_input(request sent) { world_.connections->end_writing(sent); }
   /// Returns all bytes that the gateway has sent so far.
   const std::string& received(request sent) const { return client_.at(sent).received; }
   /// Waits until the gateway closes the connection. Returns all bytes that it has sent.

@@ -2,6 +2,7 @@
 
 #include "synod/apps/simulation/checks/history.hpp"
 #include "synod/apps/simulation/workloads/data_type_commands.hpp"
+#include "synod/apps/store/protocol/redis_text.hpp"
 #include "synod/apps/store/protocol/store_contract.hpp"
 
 #include <spdlog/fmt/ranges.h>
@@ -70,7 +71,8 @@ void data_type_clients::on_performed(arguments performed, const std::string& rep
   auto is_attempt = performed[0] == redis::for_gateways::attempt || performed[0] == redis::for_gateways::retry;
   if (is_attempt || performed[0] == redis::for_gateways::select)
     performed = performed.subspan(2);
-  if (performed[0] == redis::for_gateways::recover) // These keys have no receipts, so nothing is popped.
+  auto is_recovery = performed[0] == redis::for_gateways::recover;
+  if ((is_recovery && reply.starts_with("ERR")) || (is_attempt && reply == redis::errors::syntax)) // No receipt, so no pop.
     return;
   if (performed[0] == "PUBLISH")
     messages_.emplace_back(performed[2]);
@@ -84,9 +86,12 @@ void data_type_clients::on_performed(arguments performed, const std::string& rep
         current_write_ = &found->second;
         current_write_->results.push_back('[' + reply);
         commands_left_ = current_write_->commands;
-      } else if (reply != "nil" && reply != "none") {
-        found->second.results.push_back(reply);
+        continue;
       }
+      if (is_recovery) // The earlier result has returned.
+        found->second.results.clear();
+      if (reply != "nil" && reply != "none")
+        found->second.results.push_back(reply.ends_with(" nil]") ? reply.substr(1, reply.rfind("] ")) : reply); // with a receipt
     }
 }
 

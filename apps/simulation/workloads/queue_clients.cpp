@@ -7,6 +7,7 @@ namespace synod::simulation {
 
 queue_clients::queue_clients(run_context& context, uint32_t participant_index, std::vector<uint32_t> gateways)
   : context_{context}, gateways_{std::move(gateways)}, producer_{context, participant_index, "producer", database} {
+  has_receipts_ = !context.drawn.first_release && context.drawn.options.seed % 2 == 0; // The default patterns match.
   for (int i = 0; i < 3; ++i)
     workers_.emplace_back(context, participant_index, fmt::format("job-worker-{}", i), database);
 }
@@ -32,11 +33,11 @@ void queue_clients::later(std::function<void()> step) {
 }
 
 void queue_clients::produce() {
-  resp_caller::command sent{"LPUSH", "jobs"};
+  resp_caller::command sent{"LPUSH", "queue:jobs"};
   for (auto left = random_.between(1, 4); left > 0; --left)
     sent.push_back(fmt::format("job-{}", ++jobs_));
   if (!has_receipts_)
-    sent = {"CONFIG", "SET", "synod-receipt-keys", "job*"};
+    sent = {"CONFIG", "SET", "synod-receipt-keys", "queue:j*"};
   producer_.call(some_gateway(), {sent}, std::chrono::seconds{3}, [this, sent](auto& reply) {
     if (reply == "OK")
       has_receipts_ = true;
@@ -51,7 +52,7 @@ void queue_clients::produce() {
 void queue_clients::work(resp_caller& worker) {
   auto is_impatient = random_.below(4) == 0;
   auto limit = is_impatient ? random_.around(6 * context_.drawn.latency) : duration{std::chrono::seconds{8}};
-  const resp_caller::command sent{random_.of<const char*>({"BLPOP", "BRPOP"}), "jobs", "2"};
+  const resp_caller::command sent{random_.of<const char*>({"BLPOP", "BRPOP"}), "queue:jobs", "2"};
   worker.call(some_gateway(), {sent}, limit, [this, &worker](auto& reply) {
     if (reply)
       replies_.insert(*reply);
@@ -66,11 +67,12 @@ void queue_clients::check_end() const {
     store = with_orders(std::move(store), {.is_later = true});
   context_.checks->expected().copy_without_sessions(*store);
   builder<schema::Reply> list;
-  store->query(std::vector<std::string_view>{redis::for_gateways::select, std::to_string(database), "LRANGE", "jobs", "0", "-1"},
-               reply{*list}, {});
+  store->query(
+    std::vector<std::string_view>{redis::for_gateways::select, std::to_string(database), "LRANGE", "queue:jobs", "0", "-1"},
+    reply{*list}, {});
   auto left = reply_text(list->asReader());
   for (auto& job : acknowledged_)
-    if (!replies_.contains(fmt::format(R"(["jobs" "{}"])", job)) && left.find('"' + job + '"') == left.npos)
+    if (!replies_.contains(fmt::format(R"(["queue:jobs" "{}"])", job)) && left.find('"' + job + '"') == left.npos)
       return context_.checks->fail("no job lost", fmt::format("{} has reached no worker, and is not in the list: {}", job, left));
 }
 

@@ -63,7 +63,12 @@ void set_bulk_limit(machine& m, std::string_view name, std::string_view value) {
 void set_receipt_keys(machine& m, std::string_view name, std::string_view value) {
   if (value.size() > receipt_table::max_pattern_bytes)
     refuse(errors::invalid_setting(name, "argument must have at most 4096 bytes"));
-  m.receipts().set_patterns(value, m.data().removed().trees);
+  auto is_set = !value.empty() || m.has_safe_defaults();
+  m.receipts().set_patterns(is_set ? std::optional{value} : std::nullopt, m.data().removed().trees);
+}
+
+std::string receipt_keys(const machine& m) {
+  return std::string{m.receipts().patterns().value_or(m.has_safe_defaults() ? receipt_table::default_patterns : "")};
 }
 
 struct decided_setting {
@@ -78,7 +83,7 @@ constexpr decided_setting decided_settings[] = {
   {[](const machine& m) { return std::to_string(m.changes().feed.limit_bytes()); }, set_feed_limit},
   {[](const machine& m) { return std::to_string(m.bounds().script_work); }, set_script_work},
   {[](const machine& m) { return std::to_string(m.bounds().script_bytes); }, set_script_memory},
-  {[](const machine& m) { return std::string{m.receipts().patterns()}; }, set_receipt_keys},
+  {receipt_keys, set_receipt_keys},
   {[](const machine& m) { return std::to_string(m.bounds().max_value_bytes()); }, set_bulk_limit},
 };
 static_assert(std::size(decided_settings) == std::size(decided_setting_names));

@@ -1,5 +1,6 @@
 // Commands on lists. An item of the tree has an element as its value, and no key.
 #include "synod/apps/store/commands/parsing.hpp"
+#include "synod/apps/store/commands/receipts.hpp"
 #include "synod/apps/store/commands/replies.hpp"
 #include "synod/apps/store/commands/table.hpp"
 #include "synod/apps/store/state/collection.hpp"
@@ -275,23 +276,18 @@ void blocking_move(machine& m, arguments args, reply result) {
   Move(m, args, result);
 }
 
-// -- receipts -----------------------------------------------------------------
-
-/// A log that is restored from survivors may lack a push or a return, so that a pop gets another element than its client did.
-/// The checksum keeps the confirmation from discarding that element.
-int64_t checksum_of(const machine& m, const receipt& held) {
-  m.budget().count(held.element.size() * cost::byte);
-  return static_cast<uint32_t>(hash_for_digest(held.element));
-}
+// -- receipts before version 4: only for BLPOP and BRPOP, and only for keys that match a pattern
 
 void write_receipt(const machine& m, const receipt& held, reply result) {
-  m.budget().spend_on_reply(4, held.key.size() + held.element.size());
+  m.budget().spend_on_reply(4, held.key.size() + held.elements.size());
   array_writer out{result, 2};
-  array_writer{out.next(), 2}.field(held.key).bulk(held.element);
+  array_writer{out.next(), 2}.field(held.key).bulk(held.elements);
   out.next().integer(checksum_of(m, held));
 }
 
-void pop_with_receipt(machine& m, arguments args, reply result) {
+void gateway_pop(machine& m, arguments args, reply result) {
+  if (m.has_safe_defaults())
+    return pop_with_receipt(m, args, result);
   const receipt_table::id name{m.session(), count_in(args[1])};
   auto is_left = choice(args[2], "blpop", "brpop");
   auto key = first_present(m, waits_to_pop(args.subspan(2))->keys, list_type);
@@ -301,7 +297,7 @@ void pop_with_receipt(machine& m, arguments args, reply result) {
   if (!m.receipts().covers(*key, m.budget()))
     return pop_elements(m, list, is_left, single_element, array_writer{result, 2}.field(*key));
   if (!m.receipts().has_space_for(name.session))
-    refuse("TRYAGAIN the clients of this node hold too many receipts (synod-receipt-keys): the command was not performed");
+    refuse_receipt();
   auto rank = is_left ? 0 : list->size() - 1;
   const receipt popped{m.selected(), is_left, *key, (*list)[rank].value};
   write_receipt(m, popped, result);
@@ -310,27 +306,15 @@ void pop_with_receipt(machine& m, arguments args, reply result) {
   list.finish(is_left ? "lpop" : "rpop");
 }
 
-void recover_pop(machine& m, arguments args, reply result) {
+void gateway_recover(machine& m, arguments args, reply result) {
+  if (m.has_safe_defaults())
+    return recover_pop(m, args, result);
   if (auto held = m.receipts().find({m.session(), count_in(args[1])}))
     return write_receipt(m, *held, result);
   auto keys = waits_to_pop(args.subspan(2))->keys;
   if (!std::ranges::all_of(keys, [&](auto key) { return m.receipts().covers(key, m.budget()); }))
     refuse("ERR a key has no receipts");
-  pop_with_receipt(m, args, result);
-}
-
-void settle_receipts(machine& m, arguments args, reply result) {
-  if (args.size() % 2 == 0)
-    refuse(wrong_arity_error(args[0]));
-  std::map<uint64_t, int64_t, std::greater<>> checksums; // The latest pop returns first, which restores the order of the list.
-  for (auto rest = args.subspan(1); !rest.empty(); rest = rest.subspan(2))
-    checksums[count_in(rest[0])] = integer_in(rest[1]);
-  for (auto [number, checksum] : checksums) {
-    if (auto held = m.receipts().find({m.session(), number}); held && checksum != checksum_of(m, *held))
-      return_element(m, *held);
-    m.receipts().erase({m.session(), number}, m.data().removed().trees);
-  }
-  result.status("OK");
+  gateway_pop(m, args, result);
 }
 
 } // namespace
@@ -360,8 +344,8 @@ std::span<const command> list_commands() {
     blocking(writes("blmpop", -5, blmpop, no_keys), waits_to_pop_many),
     blocking(adds("blmove", 6, blocking_move<lmove>, {1, 2}), waits_to_move),
     blocking(adds("brpoplpush", 4, blocking_move<rpoplpush>, {1, 2}), waits_to_move),
-    writes(for_gateways::pop, -5, pop_with_receipt, no_keys),
-    writes(for_gateways::recover, -5, recover_pop, no_keys),
+    writes(for_gateways::pop, -5, gateway_pop, no_keys),
+    writes(for_gateways::recover, -5, gateway_recover, no_keys),
     writes(for_gateways::settle, -3, settle_receipts, no_keys),
   };
   return table;

@@ -1,5 +1,6 @@
 #include "synod/apps/store/gateway/blocking_command.hpp"
 
+#include "synod/apps/store/protocol/redis_text.hpp"
 #include "synod/apps/store/protocol/store_contract.hpp"
 
 #include <algorithm>
@@ -13,7 +14,7 @@ std::optional<blocking_command> blocking_command::parse(const gateway_command& c
   if (!condition)
     return std::nullopt;
   auto timeout = condition->timeout.count() == 0 ? forever : std::min(condition->timeout, forever);
-  return blocking_command{command, client, *condition, now + timeout};
+  return blocking_command{command, client, *condition, now, now + timeout};
 } catch (const redis::refusal&) {
   return std::nullopt;
 }
@@ -27,6 +28,13 @@ blocking_command::step blocking_command::next_step(const situation& present, wai
   }
   if (has_lost_result())
     return step::result_lost;
+  if (is(phase::receipt_refused)) {
+    may_have_receipt_ = is_recovering_ = false;
+    phase_ = present.can_submit ? phase::attempting : phase::waiting;
+    if (present.can_submit)
+      return step::attempt;
+    all.end_attempt(client_, waiters::outcome::not_performed);
+  }
   if (!is(phase::waiting))
     return first_step(present, all);
   if (present.has_too_much_input)
@@ -34,7 +42,7 @@ blocking_command::step blocking_command::next_step(const situation& present, wai
   if (present.now >= deadline_)
     return step::time_out;
   if (all.is_woken(client_) && present.now >= next_attempt_ && present.accepts_commands && present.can_submit)
-    return begin_attempt(all);
+    return begin_attempt(present, all);
   return step::wait;
 }
 
@@ -47,21 +55,17 @@ blocking_command::step blocking_command::first_step(const situation& present, wa
   if (is(phase::starting) && !all.add(client_, database_, condition_))
     return step::too_many_keys;
   if (present.can_submit)
-    return begin_attempt(all);
+    return begin_attempt(present, all);
   return std::exchange(phase_, phase::awaiting_session) == phase::starting ? step::wait_for_session : step::wait;
 }
 
-blocking_command::step blocking_command::begin_attempt(waiters& all) {
+blocking_command::step blocking_command::begin_attempt(const situation& present, waiters& all) {
+  may_have_receipt_ = present.asks_for_receipt;
   is_retry_ = is(phase::waiting);
   is_recovering_ = false;
   phase_ = phase::attempting;
   all.begin_attempt(client_);
   return step::attempt;
-}
-
-bool blocking_command::may_have_receipt() const {
-  std::string_view name = command_->spec.name;
-  return name == "blpop" || name == "brpop";
 }
 
 void blocking_command::resolve_ids(std::span<std::string_view> attempt) const {
@@ -73,6 +77,10 @@ void blocking_command::resolve_ids(std::span<std::string_view> attempt) const {
 }
 
 bool blocking_command::on_reply(schema::Reply::Reader reply, waiters& all) {
+  if (reply.isError() && may_have_receipt() && reply.getError() == redis::errors::syntax) { // `parse` has checked the syntax.
+    phase_ = phase::receipt_refused;
+    return false;
+  }
   auto is_lost = reply.isError() && may_have_receipt() && reply.getError() == result_not_kept_error;
   if (is_lost || (reply.isError() && is_recovering_)) {
     phase_ = is_lost ? phase::without_result : phase::unrecoverable;

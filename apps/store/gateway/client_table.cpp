@@ -241,12 +241,21 @@ void client_table::serve(uint64_t id) {
 /// Passes the output to the socket, and closes a finished connection. Returns false in that case, because `state` may be
 /// destroyed.
 bool client_table::send_output(uint64_t id, connection& state) {
+  auto has_element = shared_.receipts.has_unwritten(id);
+  // Ask the socket, because the client may have left during this turn. A written element can no longer return.
+  if (has_element && state.has_waited_for_data() && (state.has_ended_input() || sockets_.has_ended(id))) {
+    mark_rare<"gateway: returns the element of a waiter that has left">();
+    sockets_.close(id);
+    return false;
+  }
   if (state.output().size() >= (sockets_.unsent_bytes(id) == 0 ? 1 : min_backlog_write_bytes)) {
     counted_.output_bytes += state.output().size();
     state.drain_output([&](std::string& bytes) { sockets_.send(id, bytes); });
   }
   if (!clients_.contains(id))
     return false; // A failed send closes the connection.
+  if (has_element && state.output().empty())
+    shared_.receipts.on_written(id, shared_.now);
   if (!state.finished() || !state.output().empty() || sockets_.unsent_bytes(id) != 0)
     return true;
   auto& client = clients_.at(id);

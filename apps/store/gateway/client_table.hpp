@@ -13,7 +13,7 @@ namespace synod {
 /// Owns a `connection` for each client. Anything that may let a connection continue marks it as *dirty*. At the end of a turn of
 /// the event loop, `serve_all` resumes the dirty connections and sends their output.
 ///
-/// A client's receipts are confirmed when it sends something after the replies, or closes after it has read them. An
+/// A client's jobs are confirmed when it sends something after the replies, or closes after it has read them. An
 /// acknowledgement of TCP alone proves nothing, because the client may have timed out.
 ///
 /// Bounds:

@@ -211,6 +211,11 @@ bool connection::waits_for_session() const {
   return blocked ? blocked->is(blocking_command::phase::awaiting_session) : is<awaiting_session>();
 }
 
+bool connection::has_waited_for_data() const {
+  auto* blocked = std::get_if<blocking_command>(&mode_);
+  return blocked && blocked->has_waited(shared_.now);
+}
+
 // -- the way of a command -------------------------------------------------------
 
 /// Finds the command, checks that the client may use it, and translates its arguments.
@@ -279,6 +284,13 @@ bool connection::dispatch_watch(const gateway_command& command, arguments args) 
 
 /// Translates a subcommand such as CONFIG SET into the state machine's command.
 bool connection::dispatch_replicated(const gateway_command& replicated, arguments args) {
+  if (replicated.spec.access == command_spec::write && redis::equals_ignoring_case(args[2], "synod-receipt-keys")
+      && redis::has_unescaped_comma(args[3])) {
+    report_refused("the patterns have a comma");
+    transaction_.fail();
+    reply_error(redis::errors::invalid_setting(args[2], "separate the patterns by spaces; write \\, for a comma in a key"));
+    return end_command();
+  }
   // A command that waits for the session has already passed this check.
   if (replicated.spec.access == command_spec::write && is_memory_setting(args[2]) && !is<awaiting_session>()) {
     if (!replies_.empty() || !services_.await_status(client_.id)) // An earlier command may change the same setting.
@@ -348,7 +360,7 @@ bool connection::continue_blocking(blocking_command& blocked) {
     answer_locally(command, parser_.arguments());
     return end_command();
   }
-  if (input_ != input::open && !blocked.has_lost_result()) {
+  if (input_ != input::open && !blocked.has_unfinished_attempt()) {
     if (is_dismissed()) // A client that has ended its own input gets no error: ioredis disconnects in this way.
       reply_error("TRYAGAIN the connection is closing: the command was not performed");
     end_command();
@@ -357,10 +369,11 @@ bool connection::continue_blocking(blocking_command& blocked) {
   }
   // An attempt that waits in the session could pop long after its client has gone.
   auto can_submit = services_.can_submit(blocked.way()) && (blocked.way() == route::read || services_.sends_at_once())
-                    && (!blocked.may_have_receipt() || shared_.receipts.allows_attempt());
+                    && (!redis::for_gateways::is_blocking_pop(command.spec.name) || shared_.receipts.allows_attempt());
   const blocking_command::situation present{.now = shared_.now,
                                             .accepts_commands = services_.accepts_commands(),
                                             .can_submit = can_submit,
+                                            .asks_for_receipt = shared_.receipts.asks_for_receipt(command.spec.name, shared_.now),
                                             .has_earlier_replies = !replies_.empty(),
                                             .has_too_much_input = !wants_input()};
   switch (blocked.next_step(present, shared_.waiting)) {

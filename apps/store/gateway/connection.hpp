@@ -101,6 +101,8 @@ public:
   size_t input_bytes() const { return parser_.used_bytes() + backlog_.size() + transaction_.held_bytes(); }
   /// Returns whether the next command waits because the gateway's session has too much in flight.
   bool waits_for_session() const;
+  /// See `blocking_command::has_waited`. Returns false for any other command.
+  bool has_waited_for_data() const;
   /// Returns whether the connection ignores further input, for example after QUIT or a protocol error.
   bool closing() const { return is<closed>(); }
   /// Returns whether the last reply is in `output`. The caller closes the socket after sending it.

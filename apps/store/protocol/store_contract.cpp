@@ -21,6 +21,13 @@ std::string sha1_of(std::string_view text) {
   return fmt::format("{:02x}", fmt::join(digest, ""));
 }
 
+bool has_unescaped_comma(std::string_view patterns) {
+  for (size_t i = 0; i < patterns.size(); i += patterns[i] == '\\' ? 2 : 1)
+    if (patterns[i] == ',')
+      return true;
+  return false;
+}
+
 caller_view::caller_view(std::string_view text) : rights_{text.substr(0, text.find(','))} {
   auto name_at = text.find(",@");
   denied_ = text.substr(0, name_at).substr(rights_.size());

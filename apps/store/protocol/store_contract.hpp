@@ -39,6 +39,9 @@ constexpr std::string_view decided_setting_names[] = {"maxmemory",          "not
                                                       "synod-script-limit", "synod-script-memory",    "synod-receipt-keys",
                                                       "proto-max-bulk-len"};
 
+/// Returns whether glob patterns have a comma that no backslash precedes.
+bool has_unescaped_comma(std::string_view patterns);
+
 /// The keys and the timeout of a blocking command. The views refer to the command's arguments.
 struct wait_condition {
   arguments keys;
@@ -100,17 +103,25 @@ constexpr const char* retry = "gateway|retry";
 constexpr const char* restrict = "gateway|restrict";
 /// `gateway|subscribers NODE START [KIND NAME COUNT]...` calls `subscriber_counts::report`, and returns its result.
 constexpr const char* subscribers = "gateway|subscribers";
-/// `gateway|pop NUMBER COMMAND...` is the command within an attempt of BLPOP or BRPOP. If the popped key matches
-/// synod-receipt-keys, the store keeps the element as the session's receipt NUMBER. The reply is then an array of the usual reply
-/// and a checksum.
+/// `gateway|pop NUMBER COMMAND...` is the command within an attempt of a blocking pop. If the store keeps the elements as the
+/// session's receipt NUMBER, the reply is an array of the usual reply and a checksum. A nil follows unless they are jobs.
 constexpr const char* pop = "gateway|pop";
 /// `gateway|recover NUMBER COMMAND...` repeats a `pop` whose reply was lost. It fails if that may have lost an element.
 constexpr const char* recover = "gateway|recover";
 /// `gateway|settle [NUMBER CHECKSUM]...` removes receipts, and ignores unknown ones. The element's checksum confirms a receipt.
-/// Any other value returns the element to its list.
+/// Any other value returns the element to its key.
 constexpr const char* settle = "gateway|settle";
 /// No element has this checksum.
 constexpr int64_t no_checksum = -1;
+
+/// Returns whether `pop` accepts this command in every version of the store. Requires the name in lower case.
+constexpr bool has_receipt_in_all_versions(std::string_view name) {
+  return name == "blpop" || name == "brpop";
+}
+/// Returns whether `pop` accepts this command from version 4 on. Earlier versions reply with `errors::syntax` to the added ones.
+constexpr bool is_blocking_pop(std::string_view name) {
+  return has_receipt_in_all_versions(name) || name == "blmpop" || name == "bzpopmin" || name == "bzpopmax" || name == "bzmpop";
+}
 
 /// Removes the above prefixes, for `machine_traits::unwrap`.
 unwrapped_command unwrap(arguments command);

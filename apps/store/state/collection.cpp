@@ -1,6 +1,44 @@
 #include "synod/apps/store/state/collection.hpp"
 
+#include "synod/apps/store/collections/sorted_set.hpp"
+#include "synod/apps/store/protocol/packing.hpp"
+
+#include <ranges>
+
 namespace synod::redis {
+
+namespace {
+
+/// A member that was added again keeps its new score.
+void return_member(collection& set, std::string_view order_key) {
+  auto returned = sorted_set::ordered({order_key, {}});
+  if (sorted_set{*set}.score(returned.member))
+    return;
+  if (sorted_set{*set}.has_index())
+    set.put({sorted_set::hashed_key(returned.member), sorted_set::packed_score(returned.score)});
+  set.put({order_key, {}});
+  if (sorted_set{*set}.needs_index())
+    set.assign(sorted_set{*set}.with_index());
+}
+
+void insert_popped(machine& owner, const receipt& popped) {
+  std::vector<std::string_view> elements;
+  if (!popped.is_packed)
+    elements.push_back(popped.elements);
+  for (unpacker from{popped.elements}; popped.is_packed && !from.rest.empty();)
+    elements.push_back(from.text());
+  owner.budget().count((elements.size() - 1) * cost::search);
+  auto is_list = popped.type == value_type::list;
+  collection target{owner, popped.key, popped.type};
+  for (auto element : elements | std::views::reverse)
+    if (is_list)
+      target.insert(popped.is_left ? 0 : target->size(), {{}, element});
+    else
+      return_member(target, element);
+  target.finish(!is_list ? "zadd" : popped.is_left ? "lpush" : "rpush");
+}
+
+} // namespace
 
 template <class Change>
 void collection::change(Change perform) {
@@ -69,15 +107,17 @@ void store_collection(machine& owner, std::string_view key, value_type type, tre
   }
 }
 
-void return_element(machine& owner, const receipt& popped) {
+void return_elements(machine& owner, const receipt& popped) {
   auto selected = owner.selected();
   owner.select(popped.database);
-  if (auto* stored = owner.data().find(popped.key); stored && stored->type() != value_type::list) {
+  auto* stored = owner.data().find(popped.key);
+  auto needs_deadline = !stored && popped.expires != 0;
+  if (stored && stored->type() != popped.type) {
     ++owner.receipts().dropped;
-  } else {
-    collection list{owner, popped.key, value_type::list};
-    list.insert(popped.is_left ? 0 : list->size(), {{}, popped.element});
-    list.finish(popped.is_left ? "lpush" : "rpush");
+  } else if (!needs_deadline || popped.expires > owner.now()) {
+    insert_popped(owner, popped);
+    if (needs_deadline)
+      owner.data().set_expiry(popped.key, popped.expires);
     ++owner.receipts().returned;
   }
   owner.select(selected);

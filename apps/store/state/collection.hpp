@@ -49,7 +49,8 @@ private:
 /// Replaces a key of any type by a collection, and reports the change. Deletes the key if `items` is empty.
 void store_collection(machine& owner, std::string_view key, value_type type, tree items, std::string_view action);
 
-/// Puts a popped element back at the end that it came from, even in a full store. Drops it if the key has another type.
-void return_element(machine& owner, const receipt& popped);
+/// Puts popped elements back where they came from, even in a full store. A key that they create gets the deadline that it had at
+/// the pop. Drops them if that has passed, or if the key has another type.
+void return_elements(machine& owner, const receipt& popped);
 
 } // namespace synod::redis

@@ -89,6 +89,8 @@ void machine::begin_batch(context& at) {
   for (selected_ = 0; selected_ < database_end_; ++selected_)
     allowed -= databases_[selected_] ? remove_expired(allowed) : 0;
   selected_ = 0;
+  if (receipts_.next_deadline())
+    receipts_.expire_orphans(now_, data().removed().trees);
 }
 
 /// Removes expired keys of the selected database. Returns how many, with a long key counting as several.
@@ -108,11 +110,13 @@ void machine::end_session(uint64_t id, std::optional<uint64_t> successor, contex
     mark_rare<"store: a session ends with a receipt">(!successor);
     mark_rare<"store: a receipt passes to the next session">(successor.has_value());
     auto held = *receipts_.find(*latest);
-    budget_.count(4 * cost::search + (held.key.size() + held.element.size()) * cost::byte);
+    budget_.count(4 * cost::search + (held.key.size() + held.elements.size()) * cost::byte);
     if (successor)
       receipts_.add({*successor, latest->number}, held, data().removed().trees);
+    else if (held.is_job)
+      return_elements(*this, held);
     else
-      return_element(*this, held);
+      receipts_.add_orphan(latest->number, held, now_, data().removed().trees);
     receipts_.erase(*latest, data().removed().trees);
   }
 }
@@ -124,6 +128,7 @@ std::optional<int64_t> machine::next_deadline() const {
       first = std::min(first.value_or(INT64_MAX), *deadline);
   };
   consider(subscribers_);
+  consider(receipts_);
   for_each_database(consider);
   return first;
 }
@@ -472,7 +477,7 @@ void machine::describe(status_entries& to) const {
     .gauge("store limit bytes", in_bytes(limits_.store_bytes), "Above this size, commands that add data fail (maxmemory)")
     .gauge("change feed bytes", in_bytes(changes_.feed.items().bytes()), "Size of the change feed")
     .gauge("scripts", known_scripts_.size(), "Scripts in the cache")
-    .gauge("receipts", receipts_.size(), "Popped elements that are not confirmed (synod-receipt-keys)")
+    .gauge("receipts", receipts_.size(), "Popped elements that are not confirmed")
     .gauge("receipt bytes", in_bytes(receipts_.items().bytes()), "Size of all receipts")
     .counter("returned receipts", receipts_.returned, "Popped elements that have returned to their lists")
     .counter("dropped receipts", receipts_.dropped, "Popped elements that could not return, because their keys had another type")

@@ -1,6 +1,7 @@
 #include "synod/apps/store/waiting/receipt_tracker.hpp"
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/apps/store/protocol/redis_text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -9,14 +10,26 @@ namespace synod {
 
 // -- attempts -----------------------------------------------------------------
 
+bool receipt_tracker::asks_for_receipt(std::string_view command, time_point now) const {
+  return redis::for_gateways::has_receipt_in_all_versions(command)
+         || (redis::for_gateways::is_blocking_pop(command) && now >= next_version_check_);
+}
+
 schema::Reply::Reader receipt_tracker::on_reply(uint64_t client, schema::Reply::Reader reply, time_point now) {
+  if (reply.isError() && reply.getError() == redis::errors::syntax && attempts_.erase(client) > 0)
+    next_version_check_ = now + version_check_interval;
   if (reply.isError()) // The error may replace a result.
     return reply;
   auto attempt = attempts_.extract(client);
-  if (!attempt || !reply.isArray() || reply.getArray().size() != 2 || !reply.getArray()[1].isInteger())
+  if (!attempt || !reply.isArray() || reply.getArray().size() < 2 || !reply.getArray()[1].isInteger())
     return reply;
+  const settlement received{attempt.mapped(), reply.getArray()[1].getInteger()};
+  if (reply.getArray().size() > 2) {
+    unwritten_[client].push_back(received);
+    return reply.getArray()[0];
+  }
   auto& held = held_[client];
-  held.confirmations.push_back({attempt.mapped(), reply.getArray()[1].getInteger()});
+  held.confirmations.push_back(received);
   held.popped_at = now;
   has_popped_since_fault_ = true;
   if (held.confirmations.size() > max_per_client) {
@@ -32,6 +45,12 @@ void receipt_tracker::end_command(uint64_t client) {
 }
 
 // -- evidence -----------------------------------------------------------------
+
+void receipt_tracker::on_written(uint64_t client, time_point now) {
+  if (auto written = unwritten_.extract(client))
+    for (auto confirmation : written.mapped())
+      settle(confirmation, now + max_confirmation_delay);
+}
 
 void receipt_tracker::confirm(uint64_t client, time_point now) {
   if (auto held = held_.extract(client))
@@ -56,6 +75,9 @@ void receipt_tracker::remove(uint64_t client) {
     for (auto confirmation : held.mapped().confirmations)
       settle({confirmation.number}, {});
   }
+  if (auto unwritten = unwritten_.extract(client))
+    for (auto confirmation : unwritten.mapped())
+      settle({confirmation.number}, {});
   end_command(client);
 }
 

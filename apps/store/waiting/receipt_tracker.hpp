@@ -8,12 +8,14 @@
 
 namespace synod {
 
-/// Knows which client holds which receipt, and collects the *settlements* for `for_gateways::settle`. A receipt is confirmed only
-/// with evidence that the client has its element. In every other case the element returns to its list. Only the store knows which
-/// keys have receipts, so each attempt of BLPOP and BRPOP gets a number, and each attempt without a reply is settled.
+/// Knows which client holds which receipt, and collects the *settlements* for `for_gateways::settle`. A job is confirmed only
+/// with evidence that the client has it. Any other element must never be delivered twice, so it is confirmed when it is written
+/// to the socket. An element that is not confirmed returns to its key. Each attempt of a blocking pop gets a number, and each
+/// attempt without a reply is settled.
 ///
-/// Bounds: above `max_per_client`, which only a pipeline reaches, the client's oldest receipt is confirmed. No attempt starts
-/// while `max_unsent` settlements wait. The session limits those in flight.
+/// Bounds: above `max_per_client`, which only a pipeline reaches, the client's oldest job is confirmed. The unwritten output of a
+/// connection limits its other elements. No attempt starts while `max_unsent` settlements wait. The session limits those in
+/// flight.
 class receipt_tracker {
 public:
   using time_point = std::chrono::steady_clock::time_point;
@@ -25,6 +27,8 @@ public:
   static constexpr std::chrono::milliseconds retry_pause{500};
   /// Celery stores each task through another connection, and drops the task if that fails. It gets this time for that write.
   static constexpr std::chrono::seconds time_to_store{1};
+  /// After a refusal by an earlier version of the store, pops that it knows no receipts for ask again after this time.
+  static constexpr std::chrono::seconds version_check_interval{1};
 
   /// A log that is restored from survivors has only one session, so the numbers should differ between all runs of all gateways.
   /// `time_to_fail` must exceed the longest wait of a command.
@@ -32,6 +36,8 @@ public:
     : time_to_fail_{time_to_fail}, next_number_{random / 4} {}
 
   bool allows_attempt() const { return !is_draining_ && unsent_.size() < max_unsent; }
+  /// Returns whether an attempt of this command asks for a receipt.
+  bool asks_for_receipt(std::string_view command, time_point now) const;
   /// Returns the number for the client's next attempt. It stays the same until an attempt has a result.
   uint64_t begin_attempt(uint64_t client) { return attempts_.try_emplace(client, next_number_++).first->second; }
   /// Accepts the reply to any attempt. Returns the part that is meant for the client.
@@ -39,14 +45,20 @@ public:
   /// Call when a blocking command ends.
   void end_command(uint64_t client);
 
+  /// Returns whether the client's output has an element that is no job.
+  bool has_unwritten(uint64_t client) const { return !unwritten_.empty() && unwritten_.contains(client); }
+  /// Call when the socket has accepted all output of the client.
+  void on_written(uint64_t client, time_point now);
+
+  /// Returns whether the client has an unconfirmed job.
   bool is_held_by(uint64_t client) const { return !held_.empty() && held_.contains(client); }
-  /// Confirms all receipts of the client.
+  /// Confirms all jobs of the client.
   void confirm(uint64_t client, time_point now);
   /// Call when a client has read everything and closed. Confirms its receipts, unless a fault followed within `time_to_fail`.
   void on_orderly_close(uint64_t client, time_point now);
   /// Call when commands of clients may have failed, on any node.
   void on_fault(time_point now);
-  /// Returns the elements of a disconnected client to their lists.
+  /// Returns the elements of a disconnected client to their keys.
   void remove(uint64_t client);
 
   /// Allows no further attempt, because the gateway will stop.
@@ -80,8 +92,10 @@ private:
 
   std::chrono::milliseconds time_to_fail_;
   uint64_t next_number_;
-  std::map<uint64_t, uint64_t> attempts_; // the numbers without a result, by client
-  std::map<uint64_t, holder> held_;       // by client
+  std::map<uint64_t, uint64_t> attempts_;                 // the numbers without a result, by client
+  std::map<uint64_t, holder> held_;                       // jobs, by client
+  std::map<uint64_t, std::vector<settlement>> unwritten_; // other elements, by client
+  time_point next_version_check_{};
   bool has_popped_since_fault_ = false;
   bool is_draining_ = false;
 

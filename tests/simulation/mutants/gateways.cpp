@@ -92,7 +92,7 @@ struct pops_again {
   std::optional<caf::message> operator()(gateway&, const caf::message& content, const caf::strong_actor_ptr&) {
     auto* replies = part<message<schema::CommandReplies>>(content);
     if (!replies || (*replies)->getReplyCount() != 1
-        || !simulation::reply_text((*replies)->getReplies()[0]).starts_with("[\"queue\"") || ++pops_ % 5 != 0)
+        || !simulation::reply_text((*replies)->getReplies()[0]).contains("[\"queue\"") || ++pops_ % 5 != 0)
       return content;
     builder<schema::CommandReplies> empty;
     empty->setSession((*replies)->getSession());

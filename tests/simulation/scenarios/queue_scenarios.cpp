@@ -185,6 +185,85 @@ void receipts_are_restored(scripted_cluster& cluster) {
   cluster.expect(restored, "LRANGE q 0 -1", "1, 2");
 }
 
+// -- default settings -----------------------------------------------------------
+
+void waiters_leave_after_push(scripted_cluster& cluster) {
+  constexpr int count = 30;
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.set_latency(passive, leader, 10ms);
+  cluster.set_latency(passive, other, 10ms);
+  for (std::string pop : {"BLPOP k 0", "BRPOP k 0", "BLMPOP 0 1 k LEFT", "BZPOPMIN k 0", "BZPOPMAX k 0", "BZMPOP 0 1 k MAX"}) {
+    auto is_list = !pop.starts_with("BZ");
+    auto waiters = block(cluster, passive, pop, count);
+    std::string add = is_list ? "RPUSH k" : "ZADD k";
+    for (int i = 0; i < count; ++i)
+      add += is_list ? fmt::format(" {}", i) : fmt::format(" {0} {0}", i);
+    cluster.send(leader, add);
+    cluster.wait_until("five waiters are served", 1s, [&] { return !cluster.received(waiters[4]).empty(); });
+    cluster.wait(2ms); // The attempts of the next waiters are in flight.
+    auto unserved = std::ranges::count_if(waiters, [&](auto sent) { return cluster.received(sent).empty(); });
+    for (auto sent : waiters)
+      cluster.end_input(sent);
+    cluster.wait(300ms);
+    auto left = cluster.reply_to(cluster.send(leader, is_list ? "LLEN k" : "ZCARD k"));
+    cluster.check(left == std::to_string(unserved), fmt::format("{} leaves {} elements (it has left {})", pop, unserved, left));
+    cluster.expect(leader, "DEL k", "1");
+  }
+  cluster.expect(leader, "RPUSH k prompt", "1");
+  auto half_closed = cluster.send(passive, "BLPOP k 0");
+  cluster.wait(5ms); // The attempt is in flight.
+  cluster.end_input(half_closed);
+  cluster.check(cluster.all_replies_to(half_closed).contains("prompt"), "a client that has not waited gets its element");
+}
+
+void only_jobs_return(scripted_cluster& cluster) {
+  const std::pair<std::string, std::string> jobs[] = {{"queue:default", "a"},
+                                                      {"rq:queue:high", "b"},
+                                                      {"celery", "c"},
+                                                      {"app:queue:mail", R"('{"jid":"d"}')"},
+                                                      {"reports", R"('{"properties": {"delivery_tag": "e"}}')"}};
+  auto [leader, passive, other] = cluster.nodes();
+  for (auto& [key, job] : jobs) {
+    cluster.expect(leader, fmt::format("RPUSH {} {}", key, job), "1");
+    cluster.await_reply(cluster.send(passive, "BRPOP " + key + " 0"));
+  }
+  cluster.expect(leader, "RPUSH mutex token", "1");
+  cluster.await_reply(cluster.send(passive, "BLPOP mutex 0"));
+  cluster.kill(passive); // before the token's confirmation
+  await_session_end(cluster, other);
+  for (auto& [key, job] : jobs)
+    cluster.expect(other, "LLEN " + key, "1");
+  cluster.expect(other, "LLEN mutex", "0");
+}
+
+void gateway_outlives_session(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.expect(leader, "RPUSH mutex held unwritten", "2");
+  cluster.await_reply(cluster.send(passive, "BLPOP mutex 0"));
+  cluster.set_latency(passive, leader, 10ms);
+  cluster.set_latency(passive, other, 10ms);
+  auto waiter = cluster.send(passive, "BLPOP mutex 0");
+  cluster.wait_until_sent(leader, "p2a");
+  cluster.cut(leader, passive);
+  cluster.cut(other, passive);
+  cluster.wait(1s);
+  cluster.end_input(waiter);
+  await_session_end(cluster, other);
+  cluster.expect(other, "LLEN mutex", "0");
+  cluster.repair(leader, passive);
+  cluster.repair(other, passive);
+  cluster.wait(8s);
+  cluster.check(cluster.reply_to(cluster.send(other, "LRANGE mutex 0 -1")) == "unwritten", "only the unwritten element returns");
+}
+
+void holder_of_token_vanishes(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  cluster.expect(leader, "RPUSH mutex token", "1");
+  cluster.reply_to(cluster.send(passive, "BLPOP mutex 0")); // The client resets this connection, and still holds the token.
+  cluster.wait(1s);
+  cluster.expect(other, "LLEN mutex", "0");
+}
+
 constexpr const char* short_times = "[gateway]\nunread-timeout = \"5s\"";
 
 constexpr scenario all[] = {
@@ -211,6 +290,11 @@ constexpr scenario all[] = {
    "a cluster that is restored from a survivor returns the unconfirmed jobs",
    receipts_are_restored,
    {.options = short_times}},
+  {"waiters-leave-after-push", "no blocking pop loses an element to a waiter that has left", waiters_leave_after_push},
+  {"only-jobs-return", "by default, the jobs of a killed node return, and the token of a mutex does not", only_jobs_return},
+  {"gateway-outlives-session", "a gateway that was cut off returns the elements that it has never written",
+   gateway_outlives_session},
+  {"holder-of-token-vanishes", "a written element that is no job never returns", holder_of_token_vanishes},
 };
 
 } // namespace queue_stories

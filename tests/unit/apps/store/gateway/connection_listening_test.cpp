@@ -106,6 +106,22 @@ TEST_CASE_FIXTURE(fixture, "a pop whose result was lost recovers it, even after 
   }
 }
 
+TEST_CASE_FIXTURE(fixture, "a pop is repeated without a receipt if the store's version has none for it") {
+  say("BZPOPMIN z 0");
+  REQUIRE(submitted(0) == "decide gateway|attempt 0 gateway|pop 0 BZPOPMIN z 0");
+  give(0, [](auto reply) { reply.setError("ERR syntax error"); });
+  subject.resume();
+  REQUIRE(submitted(1) == "decide gateway|attempt 0 BZPOPMIN z 0");
+  find_nothing(1);
+  wake();
+  REQUIRE(submitted(2) == "decide gateway|retry 0 BZPOPMIN z 0");
+  find_nothing(2);
+  pass(receipt_tracker::version_check_interval);
+  wake();
+  CHECK(submitted(3) == "decide gateway|retry 0 gateway|pop 1 BZPOPMIN z 0");
+  CHECK(out().empty());
+}
+
 TEST_CASE_FIXTURE(fixture, "a retry that was not performed is repeated after a pause") {
   retry_pop();
   fail(1, "DISKFULL the command was not performed");
