@@ -241,6 +241,8 @@ CLI::App* add_import_command(CLI::App& app, synod::ctl::import_options& into) {
                     "Keeps copying while applications write; after the line \"pause\" on standard input, pauses the source's "
                     "writes and copies the rest");
   command->add_flag("--replace", into.replaces, "Overwrites keys that exist in Synod");
+  command->add_flag("--allow-sentinels", into.allows_sentinels, "Accepts a source with sentinels; prevent their failover first");
+  command->add_flag("--allow-unchecked", into.allows_unchecked, "Only warns if the source does not answer a check");
   command->add_option("--extra-keys", into.extra_keys, "What to do with keys in Synod that the source does not have")
     ->check(CLI::IsMember({"fail", "delete", "keep"}))
     ->capture_default_str();

@@ -36,7 +36,7 @@ RIGHTS = " ".join(re.findall(r"rights[^|\n]*\| `(.*?)`", PAGE)).split()
 # Patterns for the requests that start a step of the import.
 PAUSE = rb"PAUSE\r\n\$[45]\r\n"
 COUNT_KEYS = rb"keyspace"
-EXTEND_PAUSE = rb"PAUSE\r\n\$7\r\n"
+EXTEND_PAUSE = rb"PAUSE\r\n\$12\r\n"
 
 
 class Follower:
@@ -438,7 +438,9 @@ def test_a_sentinel_regards_the_paused_source_as_down_unless_it_has_the_document
     prepared, unprepared = start_sentinel(), start_sentinel()
     run_example(SENTINEL_EXAMPLE.replace("26379", str(prepared)), scratch, server.port)
     wait_until(lambda: b"connected_slaves:1" in source("INFO"), "the replica connects", PATIENCE)
-    follower.start().wait_for("prevent a failover")
+    wait_until(lambda: source("PUBSUB", "NUMSUB", "__sentinel__:hello")[1] == 2, "the sentinels connect", PATIENCE)
+    follower.start().fails("--allow-sentinels")
+    follower.start("--allow-sentinels").wait_for("prevent a failover")
     follower.succeeds()
     wait_until(lambda: b"s_down" in view_of(unprepared)[b"flags"], "a sentinel regards the source as down", PATIENCE)
     wait_until(lambda: int(view_of(prepared)[b"last-ping-sent"]) > 2000, "the other sentinel gets no reply either", PATIENCE)

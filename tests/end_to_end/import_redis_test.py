@@ -387,14 +387,14 @@ def test_a_large_key_that_changes_is_read_again_or_listed(importer, source, targ
     with importer.paused_import() as (process, resume):
         source("LMOVE", "long", "long", "LEFT", "RIGHT")
         resume.set()
-        result_of(process, copied=1)
+        assert "changes of the source" in result_of(process, 1, copied=1, not_copied=0)["reasons"][None]
     importer.check_equal()
     target("FLUSHALL")
     source("LTRIM", "long", 0, 1999)
     with importer.proxy(lambda request: SECOND_PAGE in request and source("LPOP", "long") or True) as port:
         assert "changed" in result_of(importer.start_import(port), status=1)["reasons"]["long"], "the cause is missing"
     with importer.proxy(lambda request: SECOND_PAGE in request and source("DEL", "long") or True) as port:
-        result_of(importer.start_import(port), gone=1)
+        result_of(importer.start_import(port), status=1, gone=1, not_copied=0)
     assert content(target) == {}, "a part of a key remains"
 
 

@@ -18,15 +18,15 @@ def has_redis_7():
 
 
 class RedisServer:
-    def __init__(self, *options):
-        self.options = options
+    def __init__(self, *options, program=REDIS_SERVER):
+        self.options, self.program = options, program
 
     def __enter__(self):
         self.dir = tempfile.mkdtemp(prefix="redis-test-")
         self.port = free_ports(1)[0]
         self.process = subprocess.Popen(
             ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--save", "", "--dir", self.dir, *self.options],
-            executable=REDIS_SERVER,
+            executable=self.program,
             stdout=subprocess.DEVNULL,
         )
         deadline = time.monotonic() + PATIENCE

@@ -14,6 +14,12 @@ void append_memory(const machine& m, std::string& text) {
   text += "# Memory\r\nused_memory:" + std::to_string(used) + "\r\nused_memory_human:" + format_size(used) + "\r\nmaxmemory:"
           + std::to_string(limit) + "\r\nmaxmemory_human:" + format_size(limit) + "\r\nmaxmemory_policy:noeviction\r\n";
   text += "number_of_cached_scripts:" + std::to_string(m.known_scripts().size()) + "\r\n";
+  if (!m.has_safe_defaults())
+    return;
+  uint64_t changes = 0; // An import reads these two fields.
+  for (auto index : m.used_databases())
+    changes += m.database(index).last_version();
+  text += "synod_changes:" + std::to_string(changes) + "\r\nsynod_receipts:" + std::to_string(m.receipts().size()) + "\r\n";
 }
 
 void append_keyspace(const machine& m, std::string& text) {

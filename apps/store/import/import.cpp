@@ -7,6 +7,7 @@
 #include "synod/apps/store/import/key_copier.hpp"
 #include "synod/apps/store/import/server_info.hpp"
 #include "synod/apps/store/import/source_follower.hpp"
+#include "synod/apps/store/import/source_probes.hpp"
 
 namespace synod::ctl {
 
@@ -95,14 +96,12 @@ void require_authority_to_delete(redis_client& source) {
 }
 
 /// Returns the databases to copy. Reports everything that the import leaves out as a whole.
-std::vector<uint32_t> survey(redis_client& source, std::optional<uint32_t> only, import_report& report) {
-  source.require({"DBSIZE"}); // A Sentinel, or a server that is loading its data, would otherwise seem empty.
-  require_current_data(source);
-  auto info = source.require({"INFO"}).text;
+std::vector<uint32_t> survey(redis_client& source, const std::string& info, std::optional<uint32_t> only, import_report& report) {
+  if (!info.contains("# Keyspace"))
+    throw import_failure{"the source's INFO has no section Keyspace, so its databases are unknown; connect without a proxy"};
   if (info.find("cluster_enabled:1") != info.npos)
     print_warning("the source is one node of a Redis Cluster; import each of the other primaries too");
-  if (!source.call({"FUNCTION", "LIST"}).elements.empty())
-    report.skip(std::nullopt, "the libraries of FUNCTION LIST, because Synod has no functions");
+  report_data_outside_keys(source, info, report);
   std::vector<uint32_t> wanted;
   for (auto [number, summary] : databases_in(info)) {
     if (only && number != *only) {
@@ -115,8 +114,8 @@ std::vector<uint32_t> survey(redis_client& source, std::optional<uint32_t> only,
       report.skip(number, "all " + std::to_string(summary.keys) + " keys, because Synod has only the databases 0 to 15");
       continue;
     }
-    if (summary.has_field_expiry)
-      report.skip(number, "the expiry of single fields of hashes; Synod keeps these fields forever");
+    if (!summary.unsupported.empty())
+      report.skip(number, summary.unsupported + ", which Synod lacks");
     wanted.push_back(number);
   }
   return wanted;
@@ -137,10 +136,15 @@ int import_redis(const import_options& options, const cluster* config, const std
   if (!gateways)
     return report_error(gateways.error());
   std::chrono::seconds timeout{options.timeout_seconds};
-  import_report report{json};
+  import_report report{json, options.allows_unchecked};
   try {
     redis_client source{"the source", origin->url, origin->tls, timeout};
-    auto databases = survey(source, url->database, report);
+    source.require({"DBSIZE"}); // A Sentinel, or a server that is loading its data, would otherwise seem empty.
+    require_current_data(source);
+    auto info = source.require({"INFO", "all"}).text;
+    if (!options.allows_sentinels)
+      refuse_sentinels(source, info, report);
+    auto databases = survey(source, info, url->database, report);
     if (options.extra_keys == "delete")
       require_authority_to_delete(source);
     auto target = first_serving(*gateways, timeout);
@@ -150,6 +154,8 @@ int import_redis(const import_options& options, const cluster* config, const std
       };
       auto may_overwrite = options.replaces && options.extra_keys == "delete";
       source_follower follower{source, *target, report, {connect, url->database, may_overwrite, timeout}};
+      if (report.has_problems())
+        throw import_failure{"the listed findings prevent an exact copy"};
       follower.run();
       return report.finish("");
     }
@@ -162,6 +168,7 @@ int import_redis(const import_options& options, const cluster* config, const std
     for (auto& entry : databases_in(target->require({"INFO", "keyspace"}).text))
       if (options.extra_keys != "keep" && entry.first == url->database.value_or(entry.first))
         copier.check_extra_keys(entry.first, options.extra_keys == "delete");
+    report_changes(source, info, timeout, report);
   } catch (const import_failure& failure) {
     return report.finish(failure.what());
   }

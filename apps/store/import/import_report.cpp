@@ -35,7 +35,7 @@ std::string without_controls(std::string_view text) {
   return printable(text, SIZE_MAX);
 }
 
-import_report::import_report(bool json) : json_{json} {
+import_report::import_report(bool json, bool allows_unchecked) : json_{json}, allows_unchecked_{allows_unchecked} {
   if (json_)
     std::cout << R"({"skipped":[)";
 }
@@ -47,6 +47,18 @@ void import_report::skip_key(uint32_t database, std::string_view key, const std:
 
 void import_report::skip(std::optional<uint32_t> database, const std::string& reason) {
   print("not copied:", database, std::nullopt, reason);
+}
+
+void import_report::skip_part(uint32_t database, std::string_view key, const std::string& reason) {
+  print("not copied:", database, escaped_key(key), reason);
+}
+
+void import_report::unchecked(const std::string& question) {
+  terminal_.clear();
+  if (allows_unchecked_)
+    print_warning("not checked: " + without_controls(question));
+  else
+    print("not checked:", std::nullopt, std::nullopt, question + "; --allow-unchecked accepts this");
 }
 
 void import_report::extra_key(uint32_t database, std::string_view key, const std::string& reason) {

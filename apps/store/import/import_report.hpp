@@ -25,17 +25,22 @@ public:
   uint64_t extra = 0;      ///< keys that only Synod has
   uint64_t deleted = 0;    ///< such keys that were deleted instead
 
-  explicit import_report(bool json);
+  /// With `allows_unchecked`, `unchecked` only warns.
+  import_report(bool json, bool allows_unchecked);
 
   /// Prints why a key was not copied, and counts it.
   void skip_key(uint32_t database, std::string_view key, const std::string& reason);
   /// Prints why something other than one key was not copied.
   void skip(std::optional<uint32_t> database, const std::string& reason);
+  /// Prints what the copy of a key lacks.
+  void skip_part(uint32_t database, std::string_view key, const std::string& reason);
+  /// Prints a question about the source that has no answer.
+  void unchecked(const std::string& question);
   /// Prints a key that only Synod has, and counts it.
   void extra_key(uint32_t database, std::string_view key, const std::string& reason);
   /// Prints such a key that was deleted, to standard error, and counts it.
   void deleted_key(uint32_t database, std::string_view key);
-  /// Returns whether something was listed as not copied or extra.
+  /// Returns whether something was listed as not copied, not checked or extra.
   bool has_problems() const { return has_skipped_; }
   /// Prints a step of the import to standard error.
   void announce(const std::string& text);
@@ -54,6 +59,7 @@ private:
   uint64_t handled_keys() const { return copied + equal + gone + not_copied; }
 
   bool json_;
+  bool allows_unchecked_;
   std::string phase_ = "done";
   uint64_t keys_before_phase_ = 0;
   bool has_skipped_ = false;

@@ -236,9 +236,15 @@ void key_copier::compare(std::vector<scanned_key>& keys) {
     else if (!have_similar_expiry(key, copy))
       report_.skip_key(database_, key.name, std::string{"it exists in Synod with another expiry"} + replace_advice);
     else
-      ++report_.equal;
+      count_equal(key);
   }
   create(missing);
+}
+
+void key_copier::count_equal(const scanned_key& key) {
+  ++report_.equal;
+  if (!key.omitted.empty())
+    report_.skip_part(database_, key.name, key.omitted);
 }
 
 void key_copier::create(std::vector<scanned_key>& keys) {
@@ -310,6 +316,8 @@ void key_copier::count_renamed(scanned_key& key, const redis_reply& reply) {
     report_.skip_key(database_, key.name, std::string{"it was created in Synod meanwhile"} + replace_advice);
   else
     ++report_.copied;
+  if (!key.omitted.empty())
+    report_.skip_part(database_, key.name, key.omitted);
 }
 
 } // namespace synod::ctl

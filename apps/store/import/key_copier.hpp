@@ -49,6 +49,7 @@ private:
   void delete_temporary_keys(const std::string& prefix);
   void copy_keys(const redis_reply& names);
   void compare(std::vector<scanned_key>& keys);
+  void count_equal(const scanned_key& key);
   void create(std::vector<scanned_key>& keys);
   void write(scanned_key& key, const redis_command& command);
   void publish(std::span<scanned_key> keys);

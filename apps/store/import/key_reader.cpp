@@ -63,6 +63,18 @@ void add_to_digest(scanned_key& key, std::span<const std::string_view> element, 
   key.digest += seed;
 }
 
+/// Notes the fields of a reply to XINFO that have a value and are not `known`. Each new feature of streams has added such fields.
+void note_unknown_fields(scanned_key& key, const redis_reply& fields, std::initializer_list<std::string_view> known) {
+  for (size_t i = 0; i + 1 < fields.elements.size(); i += 2) {
+    auto &name = fields[i].text, &value = fields[i + 1].text;
+    if (std::ranges::contains(known, name) || (fields[i + 1].elements.empty() && (value.empty() || value == "0")))
+      continue;
+    key.omitted = name == "pids-tracked" || name == "iids-tracked"
+                    ? "the ids of idempotent producers (XADD IDMP), so a repeated XADD adds a second entry"
+                    : "an unknown feature of the stream (" + name + " in XINFO)";
+  }
+}
+
 } // namespace
 
 key_reader::key_reader(redis_client& server, writer write) : server_{server}, write_{std::move(write)} {}
@@ -105,6 +117,7 @@ std::vector<scanned_key*> key_reader::read_small(std::span<scanned_key> keys) {
 void key_reader::read_large(scanned_key& key) {
   for (int attempt = 1; key.problem.empty(); ++attempt) {
     key.digest = 0;
+    key.omitted.clear();
     page_elements_ = first_page_elements;
     write_(key, {"DEL", key.temporary_name});
     server_.require({"WATCH", key.name});
@@ -232,6 +245,10 @@ void key_reader::read_stream(scanned_key& key) {
     write_(key, command);
   });
   auto header = without_error(server_.call({"XINFO", "STREAM", key.name}));
+  note_unknown_fields(key, header,
+                      {"length", "radix-tree-keys", "radix-tree-nodes", "last-generated-id", "max-deleted-entry-id",
+                       "entries-added", "recorded-first-entry-id", "groups", "first-entry", "last-entry", "idmp-duration",
+                       "idmp-maxsize", "iids-added", "iids-duplicates"});
   redis_command command{"XSETID", stream, header.field("last-generated-id")};
   add_to_digest(key, std::span{command}.last(1));
   if (auto added = header.field("entries-added"); !added.empty())
@@ -245,11 +262,13 @@ void key_reader::read_stream(scanned_key& key) {
 void key_reader::read_group(scanned_key& key, const redis_reply& group) {
   auto& stream = key.temporary_name;
   auto name = group.field("name"), last_id = group.field("last-delivered-id"), entries_read = group.field("entries-read");
+  note_unknown_fields(key, group, {"name", "consumers", "pending", "last-delivered-id", "entries-read", "lag"});
   add_to_digest(key, redis_command{"group", name, last_id});
   write_(key, {"XGROUP", "CREATE", stream, name, last_id, "ENTRIESREAD", entries_read.empty() ? "-1" : entries_read});
   auto consumers = without_error(server_.call({"XINFO", "CONSUMERS", key.name, name}));
   for (auto& consumer : consumers.elements) {
-    add_to_digest(key, redis_command{"consumer", name, consumer.field("name")});
+    if (!consumer.field("name").empty()) // Only the copy has a consumer for released entries.
+      add_to_digest(key, redis_command{"consumer", name, consumer.field("name")});
     write_(key, {"XGROUP", "CREATECONSUMER", stream, name, consumer.field("name")});
   }
   // XCLAIM needs an entry, but a pending entry may have been deleted. So each one is claimed on a placeholder.
@@ -257,7 +276,11 @@ void key_reader::read_group(scanned_key& key, const redis_reply& group) {
     auto &id = pending[0].text, &consumer = pending[1].text, &idle_ms = pending[2].text, &deliveries = pending[3].text;
     add_to_digest(key, redis_command{"pending", name, id, consumer, deliveries});
     write_(key, {"XADD", stream, id, "", ""});
-    write_(key, {"XCLAIM", stream, name, consumer, "0", id, "IDLE", idle_ms, "RETRYCOUNT", deliveries, "FORCE", "JUSTID"});
+    auto is_released = idle_ms.starts_with('-'); // The oldest time lets any consumer claim the copy at once.
+    if (is_released)
+      key.omitted = "the release of entries by XNACK; they are pending for a consumer with an empty name";
+    write_(key, {"XCLAIM", stream, name, consumer, "0", id, is_released ? "TIME" : "IDLE",
+                 is_released ? std::string_view{"0"} : idle_ms, "RETRYCOUNT", deliveries, "FORCE", "JUSTID"});
   });
   write_(key, {"XTRIM", stream, "MAXLEN", "0"});
   write_(key, {"XSETID", stream, "0-0"});

@@ -13,6 +13,7 @@ struct scanned_key {
   std::string temporary_name{}; ///< the key that the commands create
   std::string type{};           ///< the reply to TYPE; "none" if the key was deleted or has expired
   std::string problem{};        ///< why the key cannot be copied; empty if it can
+  std::string omitted{};        ///< a feature of the key that its copy lacks, or empty
   uint64_t digest = 0;          ///< equal for equal contents, regardless of the server and of the order of a scan
   std::optional<std::chrono::sys_time<std::chrono::milliseconds>> deadline{}; ///< by this host's clock
   bool is_busy = false; ///< The key has changed during the last attempt to read it, which may have caused the problem.

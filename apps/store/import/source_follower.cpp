@@ -132,11 +132,11 @@ void source_follower::pause_and_complete() {
   pause.extend(final_pause);
   monitor_.check();
   poll();
-  report_.announce(fmt::format("the copy is complete after a pause of {:.2f} s. The source stays paused for {} minutes.\n"
-                               "  1. Stop Redis now. Otherwise it later performs the blocked writes, and Synod lacks them.\n"
+  report_.announce(fmt::format("the copy is complete after a pause of {:.2f} s. The source stays paused.\n"
+                               "  1. Stop Redis now. Its blocked clients then get an error, and can repeat their writes.\n"
                                "  2. Give your applications the address of Synod.\n"
                                "To stay with Redis instead, send CLIENT UNPAUSE to it.",
-                               seconds_since(start), final_pause.count()));
+                               seconds_since(start)));
 }
 
 void source_follower::lift_pause() {

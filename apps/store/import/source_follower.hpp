@@ -9,8 +9,8 @@ namespace synod::ctl {
 /// Copies and verifies all keys, follows their changes until the operator requests the pause, and then completes the copy.
 class source_follower {
 public:
-  /// The operator's time to stop the source. Afterwards Redis would acknowledge writes that Synod lacks.
-  static constexpr std::chrono::minutes final_pause{60};
+  /// Never expires in practice, because Redis would then acknowledge writes that Synod lacks.
+  static constexpr std::chrono::years final_pause{10};
 
   struct settings {
     /// Opens a further connection to the source. Its errors start with the argument.

@@ -1,19 +1,12 @@
 #include "synod/apps/store/import/source_monitor.hpp"
 
 #include "synod/apps/store/import/server_info.hpp"
+#include "synod/apps/store/import/source_probes.hpp"
 
 #include <cstdlib>
 #include <utility>
 
 namespace synod::ctl {
-
-namespace {
-
-long long info_number(const std::string& info, const std::string& name) {
-  return std::strtoll(info_field(info, name).c_str(), nullptr, 10);
-}
-
-} // namespace
 
 source_monitor::source_monitor(redis_client& source, std::optional<uint32_t> only)
   : source_{source}, only_{only}, info_{source.require({"INFO", "all"}).text} {
@@ -32,7 +25,7 @@ void source_monitor::check() {
     throw import_failure{"CONFIG RESETSTAT has reset the source's statistics, which may hide a swap of databases"};
   if (info_field(info_, "cmdstat_swapdb") != info_field(earlier, "cmdstat_swapdb"))
     throw import_failure{"SWAPDB has swapped databases of the source"};
-  if (!source_.call({"FUNCTION", "LIST"}).elements.empty())
+  if (has_functions(source_, info_).value_or(false)) // The start of the import has reported a refusal.
     throw import_failure{"the source has functions, which Synod lacks"};
   check_databases();
 }
@@ -43,8 +36,8 @@ void source_monitor::check_databases() {
       continue;
     if (number >= synod_databases)
       throw import_failure{"the source uses database " + std::to_string(number) + ", but Synod has only the databases 0 to 15"};
-    if (summary.has_field_expiry)
-      throw import_failure{"the source uses the expiry of hash fields, which Synod lacks"};
+    if (!summary.unsupported.empty())
+      throw import_failure{"the source uses " + summary.unsupported + ", which Synod lacks"};
     databases_.insert(number);
   }
 }
