@@ -26,7 +26,7 @@ struct receipt {
 /// When a session ends, its *jobs* return. Any other element may be the token of a mutex, which a client holds. Its receipt
 /// becomes an *orphan*: it waits for its gateway, which may only be cut off, and is dropped if that gateway never settles it.
 ///
-/// One tree holds all of this, so a copy takes constant time. Views are valid until the table changes.
+/// A single tree holds all of this, so a copy takes constant time. Views are valid until the table changes.
 ///
 /// Bounds: `max_count` and `max_bytes` for each session, which limit the time of its end, and for all orphans together. All
 /// receipts count towards maxmemory.
@@ -39,7 +39,7 @@ public:
   static constexpr size_t max_pattern_bytes = 4096;
   /// The log time for which orphans stay after the latest of them has arrived.
   static constexpr int64_t orphan_lifetime_ms = 600'000;
-  /// Stands for the session of orphans.
+  /// The session id under which orphans are stored.
   static constexpr uint64_t no_session = UINT64_MAX - 1;
   /// The keys of Sidekiq, RQ and Celery, and the word for the JSON of Sidekiq and Celery under any key.
   static constexpr std::string_view default_patterns = "queue:* rq:queue:* celery* @json-jobs";
