@@ -35,6 +35,7 @@ message<schema::Request> copy_of(schema::Request::Reader source) {
     copy->setClose(source.getClose());
   else
     copy->setOpen(source.getOpen());
+  copy->setOnlyFences(source.getOnlyFences());
   return copy.finish();
 }
 

@@ -4,13 +4,32 @@
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace synod {
+
+namespace {
+
+/// Removes the submissions that `removes` selects from `unsent`, and from `all`, which ends with the submissions of `unsent`.
+void remove_unsent(auto& all, operation_buffer& unsent, const auto& removes) {
+  std::vector<size_t> indexes;
+  auto first = all.size() - unsent.size();
+  for (auto i = first; i < all.size(); ++i)
+    if (removes(all[i]))
+      indexes.push_back(i - first);
+    else
+      all[i - indexes.size()] = all[i];
+  all.erase(all.end() - std::ssize(indexes), all.end());
+  unsent.remove(indexes);
+}
+
+} // namespace
 
 client_session::submission client_session::submission_of(ticket origin, const operation_buffer& in, time_point now) {
   if (origin.connection != 0) // Keep-alives do not count.
     ++submitted_;
-  return {origin, options_.timeout ? now + *options_.timeout : time_point::max(), in.back().count};
+  return {origin, options_.timeout ? now + *options_.timeout : time_point::max(), in.back().count,
+          static_cast<uint32_t>(in.back().bytes)};
 }
 
 // -- operations to be decided -----------------------------------------------------
@@ -50,6 +69,7 @@ message<schema::Request> client_session::open_request(time_point now) {
   request.setNumber(open_number_);
   request.setKeepResults(options_.keep_results);
   request.setReplaces(replaces_);
+  request.setSkippedFrom(skipped_from_);
   return open.finish();
 }
 
@@ -79,6 +99,7 @@ void client_session::on_opened(const message<schema::Opened>& opened, time_point
 void client_session::write(schema::Alive::Builder alive) const {
   alive.setNumber(session_ != 0 ? opened_by_ : open_number_);
   alive.setSession(session_);
+  alive.setRepeatedBytes(static_cast<uint32_t>(std::min<size_t>(repeated_bytes_, outstanding_bytes())));
 }
 
 void client_session::fail_unsent(session_failure failure, std::string_view why, recipient& to) {
@@ -100,6 +121,10 @@ bool client_session::on_command_replies(const message<schema::CommandReplies>& i
     events_.delayed("request", "the replica refused it, so it will be sent again", {{"cid", first}});
     if (!std::exchange(refused_, true))
       request_pauses_.tried(now);
+    return true;
+  }
+  if (incoming->getFenced() && first == first_waiting_cid_) { // Otherwise replies are missing.
+    take_back_sent(to);
     return true;
   }
   auto in_order = first <= first_waiting_cid_ && answered <= next_cid_ - std::min(first, next_cid_);
@@ -136,6 +161,7 @@ void client_session::forget_answered() {
     check_invariant(sent_bytes_ >= bytes, "sent bytes", "a request of {} bytes completed, but only {} are in flight", bytes,
                     sent_bytes_);
     sent_bytes_ -= bytes;
+    repeated_bytes_ -= static_cast<uint32_t>(std::min<size_t>(repeated_bytes_, bytes));
     if (next_sent_ > 0)
       --next_sent_;
   }
@@ -318,6 +344,43 @@ void client_session::lose_session(recipient& to, uint64_t refused_from_cid, std:
     to.fail(lost.origin, cid < refused_from_cid ? session_failure::session_lost : session_failure::refused, why);
     cid += lost.operations - lost.answered;
   }
+  if (session_ != 0)
+    skipped_from_ = 0;
+  leave_session();
+}
+
+/// The replicas perform or skip a request as a whole, so no sent submission has a reply.
+void client_session::take_back_sent(recipient& to) {
+  mark_rare<"client: sends commands again after a fence">(!sent_.empty());
+  events_.changed("without a session", "the replicas have fenced it", {{"session", session_}, {"operations", in_flight()}});
+  check_invariant(sent_.empty() || sent_.front().request->getCommands().getFirstCid() == first_waiting_cid_, "fence",
+                  "a fence splits a request at cid {}", first_waiting_cid_);
+  auto requests = sent_ | std::views::transform(&sent_request::request) | std::ranges::to<std::vector>();
+  std::vector<operation_buffer::extent> sizes;
+  for (auto& sent : submissions_ | std::views::take(sent_submissions()))
+    sizes.push_back({sent.operations, sent.bytes});
+  unsent_.put_back(requests, std::move(sizes));
+  repeated_bytes_ = static_cast<uint32_t>(std::min<size_t>(sent_bytes_, UINT32_MAX));
+  skipped_from_ = first_waiting_cid_;
+  expired_ = 0;
+  leave_session();
+  drop_unsent([](uint64_t connection) { return connection == 0; }, to); // Keep-alives, and operations that have timed out.
+}
+
+void client_session::drop_unsent(const std::function<bool(uint64_t connection)>& is_gone, recipient& to) {
+  std::vector<ticket> dropped;
+  remove_unsent(submissions_, unsent_, [&](const submission& waiting) {
+    if (!is_gone(waiting.origin.connection))
+      return false;
+    dropped.push_back(waiting.origin);
+    return true;
+  });
+  for (auto origin : dropped)
+    if (origin.connection != 0)
+      to.fail(origin, session_failure::not_sent, {});
+}
+
+void client_session::leave_session() {
   sent_.clear();
   next_sent_ = sent_bytes_ = 0;
   refused_ = false;
@@ -366,6 +429,15 @@ void client_session::on_tick(time_point now, recipient& to, std::chrono::millise
   last_used_ = now;
 }
 
+std::optional<client_session::time_point> client_session::waits_since() const {
+  auto deadline = submissions_.empty() ? time_point::max() : submissions_.front().deadline;
+  if (!queries_.empty())
+    deadline = std::min(deadline, queries_.begin()->second.submissions.front().deadline);
+  if (!read_submissions_.empty())
+    deadline = std::min(deadline, read_submissions_.front().deadline);
+  return deadline == time_point::max() ? std::nullopt : std::optional{deadline - *options_.timeout};
+}
+
 std::vector<uint64_t> client_session::withdraw(const std::vector<uint64_t>& connections) {
   std::vector<uint64_t> removed;
   auto removes = [&](const submission& submitted) {
@@ -375,19 +447,8 @@ std::vector<uint64_t> client_session::withdraw(const std::vector<uint64_t>& conn
       removed.push_back(submitted.origin.connection);
     return is_listed;
   };
-  auto remove_unsent = [&](auto& all, operation_buffer& unsent) {
-    std::vector<size_t> indexes;
-    auto first = all.size() - unsent.size();
-    for (auto i = first; i < all.size(); ++i)
-      if (removes(all[i]))
-        indexes.push_back(i - first);
-      else
-        all[i - indexes.size()] = all[i];
-    all.erase(all.end() - std::ssize(indexes), all.end());
-    unsent.remove(indexes);
-  };
-  remove_unsent(submissions_, unsent_);
-  remove_unsent(read_submissions_, unsent_reads_);
+  remove_unsent(submissions_, unsent_, removes);
+  remove_unsent(read_submissions_, unsent_reads_, removes);
   for (auto i = queries_.begin(); i != queries_.end();) {
     auto position = i++;
     auto& [number, query] = *position;

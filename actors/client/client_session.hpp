@@ -57,6 +57,7 @@ public:
 ///   requests are retried, too. This costs memory in the replicated state.
 /// - If false, the session is lost, and operations in flight have an unknown outcome. The next session replaces the lost one, so
 ///   no old operation is performed after a new one. The owner must send Alive in each round of its node's probes.
+///   After a fence, the replicas have skipped all operations in flight. These become unsent again, and wait for the next session.
 ///
 /// Bounds: `outstanding_limit_bytes` of operations, the same amount of reads, and `max_queries` queries. One submission may
 /// exceed a limit; the next one is refused.
@@ -161,6 +162,10 @@ public:
   time_point first_deadline() const {
     return expired_ < submissions_.size() ? submissions_[expired_].deadline : time_point::max();
   }
+  /// Fails the unsent operations of the connections for which `is_gone` returns true, with `not_sent`.
+  void drop_unsent(const std::function<bool(uint64_t connection)>& is_gone, recipient& to);
+  /// Returns when the oldest operation or read without a reply was submitted, or `nullopt`. Requires `options::timeout`.
+  std::optional<time_point> waits_since() const;
   /// Removes the reads and the unsent operations of these ascending `ticket::connection`s. Returns the connections of the
   /// removed submissions in ascending order; these get no outcome. Requires that `options::timeout` is not set.
   std::vector<uint64_t> withdraw(const std::vector<uint64_t>& connections);
@@ -189,6 +194,7 @@ private:
     ticket origin;
     time_point deadline;
     uint32_t operations;
+    uint32_t bytes;
     uint32_t answered = 0;
     uint32_t index = 0; // of its first operation in a query
 
@@ -218,6 +224,8 @@ private:
   void fail_unsent(session_failure failure, std::string_view why, recipient& to);
   void forget_answered();
   void lose_session(recipient& to, uint64_t refused_from_cid = UINT64_MAX, std::string_view why = {});
+  void take_back_sent(recipient& to);
+  void leave_session();
   void expire_operations(time_point now, recipient& to);
   void expire_reads(time_point now, recipient& to);
   uint64_t add_query(message<schema::Query> request, std::vector<submission> submissions);
@@ -254,8 +262,10 @@ private:
   // opening a session
   std::mt19937_64 random_;
   std::string refusal_;
-  uint64_t open_number_ = 0; // identifies the open request; retries reuse it, so that they open only one session
-  uint64_t replaces_ = 0;    // the session that was lost last
+  uint64_t open_number_ = 0;    // identifies the open request; retries reuse it, so that they open only one session
+  uint64_t replaces_ = 0;       // the session that was lost last
+  uint64_t skipped_from_ = 0;   // for its `Open.skippedFrom`
+  uint32_t repeated_bytes_ = 0; // for `Alive.repeatedBytes`
   backoff opening_pauses_{first_pause, last_pause};
 
   // reads

@@ -1,6 +1,7 @@
 #include "synod/actors/client/operation_buffer.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace synod {
 
@@ -44,6 +45,18 @@ void operation_buffer::remove(const std::vector<size_t>& indexes) {
     return; // Usually the oldest submissions are removed, which needs no copy.
   keep(size());
   *this = std::move(kept);
+}
+
+void operation_buffer::put_back(const std::vector<message<schema::Request>>& requests, std::vector<extent> submissions) {
+  operation_buffer all;
+  for (auto& request : requests)
+    all.packed_.append(request->getCommands().getOperations());
+  builder<schema::Operations> queued{message_bytes + bytes()};
+  packed_.write(*queued, {packed_.count() - taken_.count, bytes()}, taken_);
+  all.packed_.append(queued->asReader());
+  all.submissions_ = std::move(submissions);
+  all.submissions_.append_range(submissions_ | std::views::drop(taken_submissions_));
+  *this = std::move(all);
 }
 
 operation_buffer::part operation_buffer::next_message(size_t max_count) const {

@@ -34,6 +34,8 @@ public:
   void drop();
   /// Removes the submissions with these ascending indexes, counted from the oldest.
   void remove(const std::vector<size_t>& indexes);
+  /// Puts the operations of `requests` before the queued ones. `submissions` has their sizes.
+  void put_back(const std::vector<message<schema::Request>>& requests, std::vector<extent> submissions);
   /// Returns the size of the oldest submission. Requires `!empty()`.
   const extent& front() const { return submissions_[taken_submissions_]; }
   /// Returns the size of the newest submission. Requires `!empty()`.

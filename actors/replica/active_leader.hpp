@@ -28,6 +28,8 @@ public:
   std::optional<uint64_t> transit_bytes(time_point now) const { return is_alive(now) ? transit_bytes_ : std::nullopt; }
   /// Returns the ballot of the latest fit heartbeat, or `nullopt` if none has arrived after `start`.
   std::optional<ballot> fit_after(time_point start) const { return fit_at_ > start ? fit_ : std::nullopt; }
+  /// Returns for how long no active leader has sent a fit heartbeat.
+  time_point::duration absence(time_point now) const { return now - served_at_; }
   const node_set& full_disks() const { return full_disks_; }
   bool refuses_writes(time_point now) const { return !full_disks_.empty() && now - *heartbeat_at_ < full_disks_lifetime; }
   /// Returns `Leading.awaitsAcceptor`, or the constructor's argument until that message arrives.
@@ -69,6 +71,8 @@ public:
       heartbeat_at_ = now;
       transit_bytes_ = heartbeat.getIsFit() ? std::optional{heartbeat.getTransitBytes()} : std::nullopt;
     }
+    if (heartbeat.getIsFit() && under == adopted_)
+      served_at_ = now;
     if (heartbeat.getIsFit() && under >= adopted_.value_or(under)) {
       fit_ = under;
       fit_at_ = now;
@@ -104,7 +108,8 @@ private:
   std::optional<uint64_t> transit_bytes_;
   std::optional<ballot> fit_;
   time_point fit_at_{};
-  node_id named_ = 0; // `Leading.proposer`
+  time_point served_at_{}; // likewise, without the heartbeats of candidates
+  node_id named_ = 0;      // `Leading.proposer`
   ballot named_by_;
   node_id chosen_ = 0;
   node_set full_disks_;

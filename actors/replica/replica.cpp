@@ -539,6 +539,8 @@ bool replica::follow_proposer() {
   if (proposer() == before)
     return false;
   restart_requests(slot_out(), "the leader's choice of a proposer has changed, or cannot be reached");
+  if (proposes() && before != 0)
+    request_service_.fence_all(clock().now());
   return true;
 }
 
@@ -552,6 +554,8 @@ void replica::on_ballot(ballot active, slot_number free_slot) {
   catch_up_.on_new_leader();
   leader_.update_proposer(replicas_, catch_up_.lost());
   restart_requests(std::max(slot_out(), free_slot), "a new leader is active");
+  if (auto now = clock().now(); proposes() && leader_.absence(now) >= timing::fence_silence)
+    request_service_.fence_all(now);
   progress_.repeat(progress_reports::news::progress); // A gateway may wait for a leader, to evict Sentinel's master.
   report_performed();
 }

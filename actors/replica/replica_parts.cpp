@@ -44,8 +44,8 @@ void replica::on_client_down(const caf::actor_addr& client) {
 void replica::on_alive(const message<schema::Alive>& alive) {
   if (alive->getEvicted() != 0 && proposes())
     request_service_.evict(alive->getEvicted(), clock().now());
-  if (replicas_.has(current_sender()) || leaders_.has(current_sender()))
-    return request_service_.on_alive(*alive, nullptr);
+  if (auto relay = replicas_.node_of(current_sender()).or_else([this] { return leaders_.node_of(current_sender()); }))
+    return request_service_.on_alive(*alive, nullptr, *relay);
   for (auto& to : replicas_)
     send(to.handle, alive);
   if (auto* to = leader_.names_proposer() ? leader_.route(leaders_) : nullptr)
@@ -71,7 +71,8 @@ void replica::on_health(const message<schema::Health>& health) {
   transfers_.update(transit_bytes(0, now), slot_out(), now);
   failures_.on_round(health->getRound().getFront());
   update_condition(health->getRound().getFront(), now);
-  request_service_.close_silent_sessions(health->getRound(), proposes(), now);
+  for (auto& fence : request_service_.end_round(health->getRound(), proposes(), now))
+    forward(fence); // The next round repeats a lost one.
 }
 
 // Query: a read, which takes no slot (section 4.5).

@@ -16,6 +16,13 @@ message<schema::Opened> opened_reply(uint64_t number, uint64_t session, bool con
   return reply.finish();
 }
 
+message<schema::Request> closing_of(uint64_t session, bool only_fences) {
+  builder<schema::Request> closing;
+  closing->setClose(session);
+  closing->setOnlyFences(only_fences);
+  return closing.finish();
+}
+
 } // namespace
 
 request_service::admission request_service::add(const request& request, const caf::strong_actor_ptr& client, conditions replica,
@@ -33,6 +40,8 @@ request_service::admission request_service::add(const request& request, const ca
     refuse(request, client, "this replica is quarantined", now);
   else if (answer_if_performed(request, client))
     return admission::finished;
+  else if (request->isCommands() && execution_.sessions().is_fenced(request->getCommands().getSession()))
+    send_fenced(request->getCommands().getSession(), client);
   else if (replica.is_lagging && request->isOpen())
     redirect(request, client, "this replica is lagging, so new sessions should use another one");
   else
@@ -122,6 +131,10 @@ void request_service::perform(const message<schema::Pvalue>& decided, const caf:
                         {{"session", session}, {"cid", number}, {"slot", slot}});
         table_.on_too_early(session, number, slot);
         break;
+      case kind::fenced:
+        if (auto client = table_.on_ended(session))
+          send_fenced(session, client);
+        break;
       case kind::ended:
         if (auto client = table_.on_ended(session))
           send_session_ended(session, client);
@@ -136,36 +149,54 @@ void request_service::requeue(bool next_cids_known) {
       send_session_ended(request->getCommands().getSession(), client);
 }
 
-void request_service::on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway) {
-  if (!silent_.on_alive(alive, gateway))
+void request_service::on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway, node_id relay) {
+  if (!silent_.on_alive(alive, gateway, relay))
     events_.ignored("Alive", "too many gateways have sent one", {{"gateway", node_ref{alive.getNode()}}});
   auto session = alive.getSession();
   if (gateway && session != 0 && table_.has_ended(session) && outbox_.can_refuse(gateway))
     send_session_ended(session, gateway);
+  if (gateway)
+    send_fenced(session, gateway);
   if (gateway && alive.getWantsOwners())
     send_owners({gateway});
 }
 
 void request_service::evict(node_id gateway, time_point now) {
-  close_sessions(silent_.owned_by(gateway, execution_.sessions()), "its gateway must stop being Sentinel's master", now);
+  end_sessions(silent_.owned_by(gateway, execution_.sessions()), ending::close, "its gateway must stop being Sentinel's master",
+               now);
 }
 
-void request_service::close_silent_sessions(schema::ProbeRound::Reader round, bool proposes, time_point now) {
+std::vector<request_service::request> request_service::end_round(schema::ProbeRound::Reader round, bool proposes,
+                                                                 time_point now) {
   auto silent = silent_.end_round(round, execution_.sessions());
+  auto to_fence =
+    has_fences() && round.getCountsSilence() ? silent_.to_fence(execution_.sessions(), !proposes) : std::vector<uint64_t>{};
   mark_rare<"replica: closes a silent session">(proposes && !silent.empty());
-  if (proposes)
-    close_sessions(silent, "its gateway is silent", now);
+  std::vector<request> to_forward;
+  if (proposes) {
+    end_sessions(silent, ending::close, "its gateway is silent", now);
+    end_sessions(to_fence, ending::fence, "its commands do not arrive", now);
+  } else {
+    for (auto session : to_fence)
+      to_forward.push_back(closing_of(session, true));
+  }
+  return to_forward;
 }
 
-void request_service::close_sessions(const std::vector<uint64_t>& sessions, const char* reason, time_point now) {
+void request_service::fence_all(time_point now) {
+  std::vector<uint64_t> of_gateways;
+  for (auto& [id, session] : execution_.sessions().all())
+    if (has_fences() && !session.keep_results && !session.is_fenced)
+      of_gateways.push_back(id);
+  end_sessions(of_gateways, ending::fence, "its commands may have waited for a leader", now);
+}
+
+void request_service::end_sessions(const std::vector<uint64_t>& sessions, ending how, const char* reason, time_point now) {
   if (leader_.refuses_writes(now))
     return;
-  for (auto session : sessions) {
-    builder<schema::Request> closing;
-    closing->setClose(session);
-    if (table_.add(closing.finish(), nullptr, true, true) == request_table::outcome::taken)
-      events_.changed("closing a session", reason, {{"session", session}});
-  }
+  for (auto session : sessions)
+    if (table_.add(closing_of(session, how == ending::fence), nullptr, true, true) == request_table::outcome::taken)
+      events_.changed(how == ending::fence ? "fencing a session" : "closing a session", reason, {{"session", session}});
 }
 
 void request_service::send_owners(const std::vector<caf::strong_actor_ptr>& watchers) {
@@ -262,6 +293,19 @@ void request_service::send_session_ended(uint64_t session, const caf::strong_act
   builder<schema::CommandReplies> reply;
   reply->setSession(session);
   reply->setSessionEnded(true);
+  outbox_.add(client, reply);
+}
+
+/// Does nothing unless the session is fenced. The gateway's next Alive repeats a notice that flow control prevents.
+void request_service::send_fenced(uint64_t session, const caf::strong_actor_ptr& client) {
+  if (!execution_.sessions().is_fenced(session) || comparison_.is_quarantined() || !outbox_.can_refuse(client))
+    return;
+  events_.refused("request", "its session is fenced", {{"session", session}});
+  builder<schema::CommandReplies> reply;
+  reply->setSession(session);
+  reply->setFirstCid(execution_.sessions().next_cid(session));
+  reply->setRefused(true);
+  reply->setFenced(true);
   outbox_.add(client, reply);
 }
 

@@ -48,13 +48,17 @@ public:
     silent_ = {};
   }
 
-  /// Notes that a gateway uses its session. Notifies `gateway` if that session has ended; null means that it uses another
-  /// replica.
-  void on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway);
+  /// Notes that a gateway uses its session. Notifies `gateway` if that session has ended or is fenced; null means that it uses
+  /// another replica, and that `relay` has passed the message on.
+  void on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway, node_id relay = 0);
   /// Puts the closings of a gateway's sessions at the front of the queue. Requires that this replica proposes.
   void evict(node_id gateway, time_point now);
-  /// Counts a round of probes. If this replica `proposes`, puts the closings of silent sessions at the front of the queue.
-  void close_silent_sessions(schema::ProbeRound::Reader round, bool proposes, time_point now);
+  /// Counts a round of probes. If this replica `proposes`, puts the closings and fences of silent sessions at the front of the
+  /// queue. Otherwise returns the fences for its own silent gateways, which the caller forwards.
+  std::vector<request> end_round(schema::ProbeRound::Reader round, bool proposes, time_point now);
+  /// Puts fences for all gateways at the front of the queue. Call it when this replica starts to propose after an outage, because
+  /// the waiting commands of the gateways then arrive in any order.
+  void fence_all(time_point now);
 
   /// Returns whether writes are refused because a restored cluster would store them only once, although its operator plans more.
   bool awaits_acceptor() const;
@@ -83,13 +87,16 @@ private:
   admission admit(const request& request, const caf::strong_actor_ptr& client, bool next_cids_known, time_point now);
   std::optional<std::string_view> cannot_accept_now(const request& request, const caf::strong_actor_ptr& client, time_point now);
   std::string lasting_refusal(time_point now) const;
-  void close_sessions(const std::vector<uint64_t>& sessions, const char* reason, time_point now);
+  enum class ending { close, fence };
+  void end_sessions(const std::vector<uint64_t>& sessions, ending how, const char* reason, time_point now);
+  bool has_fences() const { return execution_.state().version.rules >= first_rules_with_fences; }
   void send_owners(const std::vector<caf::strong_actor_ptr>& watchers);
   void note_continued(uint64_t session);
   bool answer_if_performed(const request& request, const caf::strong_actor_ptr& client);
   void redirect(const request& request, const caf::strong_actor_ptr& client, std::string_view reason);
   void refuse(const request& request, const caf::strong_actor_ptr& client, std::string_view reason, time_point now);
   void send_session_ended(uint64_t session, const caf::strong_actor_ptr& client);
+  void send_fenced(uint64_t session, const caf::strong_actor_ptr& client);
 
   request_table& table_;
   execution& execution_;

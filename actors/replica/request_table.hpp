@@ -71,7 +71,7 @@ public:
   void on_performed(uint64_t session, uint64_t next_cid, time_point now);
   /// A request of a session was decided in this slot before its turn, and was skipped.
   void on_too_early(uint64_t session, uint64_t cid, slot_number slot);
-  /// A session has ended. Returns the client that still waits for it here, or null.
+  /// A session has ended, or is fenced. Returns the client that still waits for it here, or null.
   client on_ended(uint64_t session) {
     remove({schema::Request::CLOSE, session});
     return remove({schema::Request::COMMANDS, session});

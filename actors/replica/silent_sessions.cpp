@@ -1,15 +1,23 @@
 #include "synod/actors/replica/silent_sessions.hpp"
 
+#include "synod/actors/role/timing.hpp"
+
 #include <algorithm>
 
 namespace synod {
 
-bool silent_sessions::on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway) {
+bool silent_sessions::on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway, node_id relay) {
   if (gateways_.size() >= max_gateways && !gateways_.contains(alive.getNode()))
     return false;
   auto& report = gateways_[alive.getNode()];
   auto watcher = gateway ? gateway : report.watcher; // A leader may pass the same message back.
-  report = {alive.getNumber(), std::max(report.session, alive.getSession()), 0, alive.getWantsOwners() ? watcher : nullptr};
+  auto is_echo = !gateway && report.is_direct && report.relay_rounds == 0;
+  report = {.number = alive.getNumber(),
+            .session = std::max(report.session, alive.getSession()),
+            .watcher = alive.getWantsOwners() ? watcher : nullptr,
+            .is_direct = gateway || is_echo,
+            .relay = gateway || is_echo ? alive.getNode() : relay,
+            .repeated_bytes = alive.getRepeatedBytes()};
   owners_[report.session] = alive.getNode();
   return true;
 }
@@ -26,6 +34,7 @@ std::vector<uint64_t> silent_sessions::end_round(schema::ProbeRound::Reader roun
   for (auto& [node, report] : gateways_) {
     if (lists_node(round.getActiveNodes(), node))
       report.silent_rounds = 0;
+    report.relay_rounds = lists_node(round.getActiveNodes(), report.relay) ? 1 : report.relay_rounds + 1;
     if (report.silent_rounds++ == 0)
       in_use.insert({report.session, sessions.opened_by(report.number).value_or(0)});
   }
@@ -40,6 +49,20 @@ std::vector<uint64_t> silent_sessions::end_round(schema::ProbeRound::Reader roun
       silent.push_back(id);
   }
   return silent;
+}
+
+// On a link that stalls again and again, a large value would never arrive if each stall made the gateway repeat it.
+std::vector<uint64_t> silent_sessions::to_fence(const session_table& sessions, bool only_direct) const {
+  std::vector<uint64_t> due;
+  for (auto& [node, report] : gateways_) {
+    auto silence = (int64_t{report.relay_rounds} - 1) * timing::probe_interval;
+    auto patience =
+      timing::fence_silence + timing::allowance(report.repeated_bytes) / timing::probe_interval * timing::probe_interval;
+    auto session = sessions.opened_by(report.number).value_or(report.session);
+    if (silence >= patience && (report.is_direct || !only_direct) && sessions.known(session) && !sessions.is_fenced(session))
+      due.push_back(session);
+  }
+  return due;
 }
 
 std::vector<uint64_t> silent_sessions::owned_by(node_id node, const session_table& sessions) const {

@@ -20,6 +20,10 @@ namespace synod {
 /// a node that is cut off would close the healthy sessions. Every replica counts, so that a new leader need not start again.
 /// Sessions that keep results are exempt, because their clients retry until they have a reply.
 ///
+/// A closing disconnects all clients, so it waits for seconds. A *fence* only skips commands, which the gateway then sends again
+/// for its remaining clients. It is due after `timing::fence_silence` without `Alive`, and without bytes from the *relay*: the
+/// node from which the latest `Alive` came, and from which the commands come too. Each replica on their way watches one hop.
+///
 /// The *owner* of a session is the gateway that has named it. A gateway may *watch* the owners, because Sentinel's master can
 /// change only when it owns no session.
 ///
@@ -29,10 +33,13 @@ public:
   static constexpr size_t max_gateways = 1024;
   static constexpr size_t max_closings = 256;
 
-  /// `gateway` is null if another replica has passed the message on. Returns false if there are too many gateways.
-  bool on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway = nullptr);
+  /// `gateway` is null if a role on the node `relay` has passed the message on. Returns false if there are too many gateways.
+  bool on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway = nullptr, node_id relay = 0);
   /// Returns the sessions to close. Each round returns a silent session again, until it has ended.
   std::vector<uint64_t> end_round(schema::ProbeRound::Reader round, const session_table& sessions);
+
+  /// Returns the sessions that need a fence after the latest round. With `only_direct`, only those of this replica's gateways.
+  std::vector<uint64_t> to_fence(const session_table& sessions, bool only_direct) const;
 
   /// Returns the open sessions of a node's gateway.
   std::vector<uint64_t> owned_by(node_id node, const session_table& sessions) const;
@@ -47,6 +54,10 @@ private:
     uint64_t session = 0; // the highest in any message, because old ones may arrive late through its previous replica
     unsigned silent_rounds = 0;
     caf::strong_actor_ptr watcher{};
+    bool is_direct = false; // the gateway uses this replica
+    node_id relay = 0;
+    unsigned relay_rounds = 0; // that have ended since the latest sign of the relay, including the round of that sign
+    uint32_t repeated_bytes = 0;
   };
 
   std::map<node_id, gateway_report> gateways_;

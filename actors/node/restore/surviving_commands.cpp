@@ -17,8 +17,11 @@ surviving_commands::surviving_commands(const start& state)
     lifetime_ms_{state.lifetime_ms},
     log_time_{state.log_time},
     expired_at_{state.sessions.expired_at()} {
-  for (auto& [id, known] : state.sessions.all())
+  for (auto& [id, known] : state.sessions.all()) {
     sessions_[id] = {.next_cid = known.next_cid, .performed_below = known.next_cid, .used = known.used, .has_opening = true};
+    if (known.is_fenced)
+      sessions_[id].accepts_until = session::ended;
+  }
 }
 
 surviving_commands::session& surviving_commands::session_of(uint64_t id) {
@@ -48,8 +51,10 @@ void surviving_commands::add(const surviving_slot& slot) {
       // An opening ends the session that it replaces. But if a deposed leader has proposed this slot, the replicas have
       // probably never performed it. They may then have acknowledged older commands of that session in later slots.
       if (auto replaced = request.isOpen() ? request.getOpen().getReplaces() : 0; replaced != 0) {
-        auto& until = session_of(replaced).accepts_until;
-        until = std::min(until, slot.is_overtaken ? time : session::ended);
+        auto& old = session_of(replaced);
+        old.accepts_until = std::min(old.accepts_until, slot.is_overtaken ? time : session::ended);
+        if (auto skipped = request.getOpen().getSkippedFrom(); skipped != 0)
+          old.end_cid = std::min(old.end_cid, skipped);
       }
       ++position;
       ++id;

@@ -20,6 +20,7 @@ using request_position = uint64_t;
 /// - A missing opening and missing cids are gaps. The later commands of the session are selected.
 /// - Commands after the end of their session are skipped. A session has ended if the snapshot lacks it, if a surviving slot
 ///   closes or replaces it, or if it is idle for its lifetime in consecutive trusted slots. Other slots may have kept it alive.
+/// - A fence counts as a closing. The next session repeats the commands that it has skipped, so these are never selected.
 /// - Sessions of the two histories of a diverged cluster count as one session if their ids are equal.
 ///
 /// Memory: about 70 bytes per request.

@@ -129,6 +129,7 @@ bool restore_sessions(schema::SnapshotSessions::Reader body, session_table& into
     session.next_cid = stored.getNextCid();
     session.used = stored.getUsed();
     session.keep_results = stored.getKeepResults();
+    session.is_fenced = stored.getIsFenced();
     for (auto result : stored.getResults())
       session.results.emplace_back(result.getCid(), result.getReply());
     if (!into.restore(stored.getId(), std::move(session)))
@@ -495,6 +496,7 @@ std::vector<snapshot_record> state_snapshot::next_sessions() {
     list[i].setNextCid(session.next_cid);
     list[i].setUsed(session.used);
     list[i].setKeepResults(session.keep_results);
+    list[i].setIsFenced(session.is_fenced);
     auto results = list[i].initResults(static_cast<unsigned>(session.results.size()));
     for (unsigned j = 0; j < results.size(); ++j) {
       results[j].setCid(session.results[j].first);

@@ -186,6 +186,10 @@ bool execution::perform_request(schema::Request::Reader request, replies& to) {
   auto& outcomes = batch_->outcomes;
   if (request.isOpen()) {
     open(request.getOpen(), slot_out() * max_requests + batch_->request, outcomes);
+  } else if (request.isClose() && request.getOnlyFences()) {
+    auto session = request.getClose();
+    state_.sessions.fence(session);
+    outcomes.push_back({state_.sessions.known(session) ? outcome::kind::fenced : outcome::kind::ended, session});
   } else if (request.isClose()) {
     close(request.getClose());
     outcomes.push_back({outcome::kind::ended, request.getClose()});
@@ -272,6 +276,12 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
   skipped_ += is_resumed ? 0 : skip;
   if (skip == count) {
     outcomes.push_back({outcome::kind::performed, session, next});
+    return true;
+  }
+  if (sessions.is_fenced(session)) {
+    mark_rare<"replica: skips the commands of a fenced session">();
+    skipped_ += count - skip;
+    outcomes.push_back({outcome::kind::fenced, session});
     return true;
   }
   if (auto position = sessions.order_of(session, first + skip); position != order::now) {
@@ -729,7 +739,8 @@ bool execution::is_performed(schema::Request::Reader request) const {
   if (request.isOpen())
     return state_.sessions.opened_by(request.getOpen().getNumber()).has_value();
   if (request.isClose())
-    return !state_.sessions.known(request.getClose());
+    return !state_.sessions.known(request.getClose())
+           || (request.getOnlyFences() && state_.sessions.is_fenced(request.getClose()));
   if (request.isConfiguration())
     return has_state() && request.getConfiguration().getNumber() <= state_.members.latest().number();
   auto commands = request.getCommands();

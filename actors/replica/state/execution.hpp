@@ -80,6 +80,7 @@ public:
       configured, ///< a configuration was decided
       performed,  ///< the session's commands below cid `number` are performed
       too_early,  ///< the session's commands from `number` on were skipped, because earlier ones are missing
+      fenced,     ///< the session is open, but a fence skips its further commands
       ended,      ///< the session was closed or does not exist
     };
     kind what;

@@ -31,6 +31,18 @@ void session_table::close(uint64_t id) {
   sessions_.erase(found);
 }
 
+void session_table::fence(uint64_t id) {
+  if (auto found = sessions_.find(id); found != sessions_.end()) {
+    before_change(id, found->second);
+    found->second.is_fenced = true;
+  }
+}
+
+bool session_table::is_fenced(uint64_t id) const {
+  auto found = sessions_.find(id);
+  return found != sessions_.end() && found->second.is_fenced;
+}
+
 void session_table::resume_after_loss(uint64_t id, uint64_t cid, bool opens, int64_t now) {
   if (opens)
     open(id, id, false, now); // The client is gone, so the number only has to be unique.

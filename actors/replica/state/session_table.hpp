@@ -42,6 +42,9 @@ public:
   /// Returns the session that was opened for `number`, or `nullopt` if there is none.
   std::optional<uint64_t> opened_by(uint64_t number) const;
   void close(uint64_t id);
+  /// Keeps a session open, but marks it so that its further commands are skipped. Does nothing if it does not exist.
+  void fence(uint64_t id);
+  bool is_fenced(uint64_t id) const;
   /// Continues a session with this command after its earlier commands were lost in a restored log. If `opens`, the request that
   /// opened the session was lost, too, and the session is created.
   void resume_after_loss(uint64_t id, uint64_t cid, bool opens, int64_t now);
@@ -71,6 +74,7 @@ public:
     uint64_t next_cid = 1;
     int64_t used = 0; ///< log time of the last use
     bool keep_results = false;
+    bool is_fenced = false;
     std::deque<std::pair<uint64_t, kept_result>> results; ///< by cid, the oldest first
     size_t results_bytes = 0;
   };

@@ -83,7 +83,7 @@ std::string request_text(schema::Request::Reader request) {
   if (request.isConfiguration())
     return fmt::format("configuration {}", request.getConfiguration().getNumber());
   if (request.isClose())
-    return "the closing of a silent session";
+    return request.getOnlyFences() ? "a fence for a session" : "the closing of a silent session";
   return request.isCommands() ? commands_text(request.getCommands().getOperations()) : "the opening of a session";
 }
 

@@ -63,10 +63,13 @@ public:
     auto* found = find(node);
     return found ? found->handle : Handle{};
   }
-  bool has(const caf::strong_actor_ptr& handle) const {
-    return std::any_of(begin(), end(),
-                       [&](auto& peer_entry) { return caf::actor_cast<caf::strong_actor_ptr>(peer_entry.handle) == handle; });
+  /// Returns the node of a peer, or `nullopt` if `handle` is no peer.
+  std::optional<node_id> node_of(const caf::strong_actor_ptr& handle) const {
+    auto found =
+      std::find_if(begin(), end(), [&](auto& known) { return caf::actor_cast<caf::strong_actor_ptr>(known.handle) == handle; });
+    return found == end() ? std::nullopt : std::optional{found->node};
   }
+  bool has(const caf::strong_actor_ptr& handle) const { return node_of(handle).has_value(); }
 
   /// Returns the nodes of all reachable peers.
   node_set nodes() const {

@@ -86,6 +86,8 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
       open(request.getOpen(), id);
     else if (request.isCommands())
       perform(request.getCommands());
+    else if (request.isClose() && request.getOnlyFences())
+      fence(request.getClose());
     else if (request.isClose())
       close_silent(request.getClose());
     else
@@ -175,12 +177,17 @@ void reference::open(schema::Open::Reader opening, uint64_t id) {
     sessions_[id] = {opening.getNumber(), 1, log_time_};
 }
 
+void reference::fence(uint64_t session_id) {
+  if (auto found = sessions_.find(session_id); found != sessions_.end())
+    found->second.is_fenced = true;
+}
+
 void reference::perform(schema::Commands::Reader commands) {
   auto cid = commands.getFirstCid();
   for (operation_reader operations{commands.getOperations()}; operations.next();) {
     auto found = sessions_.find(commands.getSession());
-    // Skip commands of closed sessions, duplicates, and commands that are out of order.
-    if (found == sessions_.end() || found->second.next_cid != cid++)
+    // Skip commands of closed or fenced sessions, duplicates, and commands that are out of order.
+    if (found == sessions_.end() || found->second.is_fenced || found->second.next_cid != cid++)
       continue;
     ++found->second.next_cid;
     found->second.used = log_time_;

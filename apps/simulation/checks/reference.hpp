@@ -215,6 +215,7 @@ private:
     uint64_t number = 0; // from the Open request
     uint64_t next_cid = 1;
     int64_t used = 0;
+    bool is_fenced = false;
   };
 
   struct singleton {
@@ -227,6 +228,7 @@ private:
   void apply_to_singleton(arguments command);
   void reconfigure(schema::Configuration::Reader members);
   void open(schema::Open::Reader opening, uint64_t id);
+  void fence(uint64_t session_id);
   void perform(schema::Commands::Reader commands);
   void apply(const synod::operation& op, uint64_t session_id);
   void apply(arguments command, uint64_t session_id, schema::Reply::Builder output, uint64_t& sum);

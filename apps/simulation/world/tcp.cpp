@@ -46,6 +46,11 @@ public:
     return found != tcp_.connections_.end() && found->second.client && found->second.unread_bytes == 0;
   }
 
+  bool has_ended(uint64_t number) const override {
+    auto found = tcp_.connections_.find(number);
+    return found == tcp_.connections_.end() || found->second.has_end_arrived;
+  }
+
   void read(uint64_t number, bool on) override {
     auto found = tcp_.connections_.find(number);
     if (found == tcp_.connections_.end() || std::exchange(found->second.reads_enabled, on) == on || !on)
@@ -254,6 +259,7 @@ void tcp::close(uint64_t number) {
     auto closed = connections_.find(number);
     if (closed == connections_.end() || !closed->second.server)
       return forget(number);
+    closed->second.has_end_arrived = true;
     closed->second.server->push([this, number](socket_handler& events) { // A connection in the backlog keeps its commands.
       forget(number);
       events.on_close(number);
@@ -273,6 +279,7 @@ void tcp::arrive_end(uint64_t number) {
   auto found = connections_.find(number);
   if (found == connections_.end() || !found->second.server)
     return;
+  found->second.has_end_arrived = true;
   found->second.ended = !found->second.reads_enabled;
   if (found->second.reads_enabled)
     found->second.server->push([number](socket_handler& events) { events.on_end(number); });

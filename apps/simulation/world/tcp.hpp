@@ -65,6 +65,7 @@ private:
     bool reads_enabled = true;        // the gateway has reading enabled
     std::string held;                 // arrived, not read by the gateway
     bool ended = false;               // end of file follows `held`
+    bool has_end_arrived = false;     // at the gateway's host
     size_t unread_bytes = 0;          // sent to the client, not read by it
     duration read_delay{0};
     duration read_until{0};

@@ -108,6 +108,7 @@ caf::resumable::resume_result gateway::resume(caf::execution_unit* unit, size_t 
 void gateway::on_tick() {
   delayed_send(this, gateway_tick_interval, tick_atom_v);
   auto now = now_ = clock().now();
+  watch_for_outage();
   session_.on_tick(now, *this, timeout_grace());
   rate_.measure(session_.submitted(), now);
   access_.on_tick();
@@ -141,6 +142,12 @@ bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std
 
 void gateway::on_bytes(uint64_t id, std::string_view bytes) {
   now_ = clock().now();
+  outages_.note_running(environment_->boot_clock());
+  if (outages_.is_input_late() && clients_.contains(id) && sockets_->has_ended(id)) {
+    mark_rare<"gateway: drops the input of a client that has closed during a pause">();
+    events_.ignored("input", "its client has closed during a pause of this node", {{"client", id}});
+    return clients_.disconnect(id);
+  }
   clients_.receive(id, bytes);
 }
 
@@ -228,6 +235,7 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
       reset_connections();
     }
     sessionless_since_.reset();
+    drop_abandoned_commands();
   }
   session_.on_opened(opened, now_, *this);
   if (opened->isSession() && replicas_.current()) {
@@ -236,6 +244,26 @@ void gateway::on_opened(const message<schema::Opened>& opened) {
     clients_.touch_listeners(); // An attempt may have waited for the session.
   }
   flush();
+}
+
+void gateway::watch_for_outage() {
+  outages_.note_running(environment_->boot_clock());
+  if (auto since = session_.waits_since())
+    outages_.note_wait(now_ - *since);
+}
+
+/// Closes whole connections, because a later command must not take effect without an earlier one.
+void gateway::drop_abandoned_commands() {
+  watch_for_outage();
+  if (!outages_.are_commands_late())
+    return;
+  auto closed = clients_.close_now(client_table::selection::closed_writers);
+  auto before = session_.waiting();
+  session_.drop_unsent([this](uint64_t id) { return id != own_connection && !clients_.contains(id); }, *this);
+  mark_rare<"gateway: drops the commands of a client that has given up">(session_.waiting() < before);
+  if (session_.waiting() < before)
+    environment_->log().info("gateway drops the commands of clients that have closed during an outage; commands={} clients={}",
+                             before - session_.waiting(), closed);
 }
 
 /// A slow start must not disconnect the clients that arrive at its end. The previous tick counts, because connections may have
@@ -277,7 +305,7 @@ void gateway::on_command_replies(const message<schema::CommandReplies>& replies)
     return flush();
   }
   if (session_.on_command_replies(replies, clock().now(), *this))
-    return;
+    return; // After a fence, the end of the turn requests the next session.
   auto* cause = replies->getRefused() ? "the replica refused a write" : "replies are missing";
   events_.changed("without a session", cause);
   environment_->log().warn("gateway opens a new session: {}; the writes in flight fail; replica={}", cause,

@@ -5,6 +5,7 @@
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/hosting/step_observer.hpp"
 #include "synod/apps/store/gateway/client_table.hpp"
+#include "synod/apps/store/gateway/outage_watch.hpp"
 #include "synod/apps/store/gateway/sentinel_port.hpp"
 
 #include <memory>
@@ -35,6 +36,8 @@ inline constexpr std::string_view role_name_of<redis_gateway_actor> = "gateway";
 /// No connection outlives a session that the replicas have closed (replica/silent_sessions.hpp). The gateway resets all
 /// connections before it uses another session. Until then its commands carry the closed session, so replicas skip them.
 /// The gateway also resets them if clients have waited `timing::node_silence` for its first session after a start or a reset.
+/// After a shorter outage, the replicas only fence the session. The next session gets the skipped commands, except those of
+/// clients that have closed meanwhile (`outage_watch`).
 ///
 /// Shutdown: after an exit message with the reason `normal`, the gateway stops reading, answers every command that it has read,
 /// and exits. Commands without a reply after `shutdown_timeout` get an error. Clients that have received everything have
@@ -134,6 +137,8 @@ private:
   void on_opened(const message<schema::Opened>& opened);
   bool may_have_late_commands(schema::Opened::Reader opened) const;
   void reset_connections();
+  void watch_for_outage();
+  void drop_abandoned_commands();
   void on_command_replies(const message<schema::CommandReplies>& replies);
   void on_query_replies(const message<schema::QueryReplies>& replies);
 
@@ -218,6 +223,7 @@ private:
   /// waited since an earlier time of the boot clock.
   std::optional<std::chrono::nanoseconds> sessionless_since_;
   std::chrono::nanoseconds previous_tick_{}; // likewise by the boot clock
+  outage_watch outages_;
 
   replica_selector replicas_{options_.node};
   time_point chosen_{};         // when the current replica was chosen

@@ -18,6 +18,7 @@ std::span<const scenario> bootstrap_scenarios();
 std::span<const scenario> health_scenarios();
 std::span<const scenario> interruption_scenarios();
 std::span<const scenario> lag_scenarios();
+std::span<const scenario> late_command_scenarios();
 std::span<const scenario> limit_scenarios();
 std::span<const scenario> member_scenarios();
 std::span<const scenario> ordering_scenarios();
