@@ -255,4 +255,5 @@ struct NodeStatus {
   isRestored @18 :Bool;      # a restore has created the cluster, which still has only one acceptor
   preferredLeader @19 :Text; # according to the node's cluster file; empty: none; null without roles
   preferenceDelay @20 :Text; # why this node is preferred and does not take over, as in "lacks contact with a member"; may be empty
+  raiseOutlook @21 :Text;    # when the version rises by itself, or why it does not; empty if it is the newest one
 }

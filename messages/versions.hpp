@@ -26,6 +26,9 @@ constexpr version_range protocol_versions{13, 13};
 constexpr version_range rules_versions{1, 3};
 constexpr uint16_t first_rules_with_fences = 3;
 
+/// Returns the results that change with this version of the rules, for operators. `has_engine` includes those of SQL.
+std::string changes_of_rules(uint16_t version, bool has_engine);
+
 /// Determines how a batch is performed. The version in use is part of the replicated state, and neither part ever falls.
 struct cluster_version {
   uint16_t rules = 0;

@@ -477,6 +477,7 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
       snapshots_.want_durable(slot_out());
   }
   snapshots_.performed(decided.size_bytes(), runner_.batch_work());
+  longest_batch_ = std::max<std::chrono::nanoseconds>(longest_batch_, runner_.batch_work());
   comparison_.on_performed(execution_->take_failed_writes());
   if (auto mark = decided->getValue().getComparison(); mark != comparison_schedule::mark::NONE)
     snapshots_.start_comparison(mark, now);

@@ -1,4 +1,5 @@
 // Part of class replica: sends the messages, and runs the timers, that its parts ask for.
+#include "synod/actors/replica/raise_risk.hpp"
 #include "synod/actors/replica/replica.hpp"
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/hosting/send_watch.hpp"
@@ -500,6 +501,10 @@ message<schema::Performed> replica::progress_report() const {
   performed->setDisksAreFull(leader_.refuses_writes(now));
   performed->setAwaitsAcceptor(request_service_.awaits_acceptor());
   performed->setMachineIsFull(execution_->state().machine.is_full());
+  if (auto risk =
+        raise_risk({execution_->state(), snapshots_.background().latest_commit(), longest_batch_, options_.command_time_limit});
+      !risk.empty())
+    performed->setRaiseRisk(risk);
   progress_.memory().write_settings(snapshots_.background().has_storage() ? 0 : snapshots_.files().latest_bytes(), *performed);
   return performed.finish();
 }

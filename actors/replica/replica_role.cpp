@@ -113,7 +113,7 @@ caf::error restore_backup(const restore_context& to) {
     return failure;
   auto copied =
     copy_snapshot(to.files, to.backup, directory, {to.config.name, to.config.state_machine, to.config.id}, to.config.members(),
-                  to.slot_out, to.random, to.writing("replica: the snapshot"), to.decided != nullptr);
+                  to.slot_out, to.random, to.writing("replica: the snapshot"), to.decided != nullptr, to.min_version);
   return copied ? caf::error{} : copied.error();
 }
 
@@ -121,41 +121,43 @@ caf::error restore_backup(const restore_context& to) {
 
 role_definition replica_role() {
   using kind = option_spec::kind;
-  return {"replica",
-          "performs decided commands on the state machine",
-          {{"window", kind::number, "256", "WINDOW: how far slot_in may run ahead of slot_out", 1, 1024},
-           {"batch-limit", kind::bytes, "1MiB", "maximum size of a batch; a larger request gets its own slot", 1024, 16 << 20},
-           {"batch-count", kind::number, "4096", "", 1, int64_t{max_requests}},
-           {"waiting-limit", kind::bytes, "96MiB", "maximum size of waiting requests, of waiting reads and of waiting decisions",
-            16 << 20},
-           {"peer-limit", kind::bytes, "16MiB", "", 64 << 10},
-           {"session-lifetime", kind::duration, "1h", "idle time after which a session expires", 1000},
-           {"command-time-limit", kind::duration, "4min",
-            "time after which a command ends its node, and fails if it has ended all replicas; 0 means none"},
-           {"snapshot-after", kind::bytes, "64MiB",
-            "decided bytes between snapshots; at least a quarter of the last snapshot's size", 4096},
-           {"compare-interval", kind::duration, "10min",
-            "minimum time between snapshots at which the replicas compare their states; 0 means only on request"},
-           {"snapshot-rate", kind::bytes, "256MiB", "maximum bytes per second when fetching a snapshot", 64 << 10},
-           {"snapshot-chunk", kind::bytes, "256KiB", "", 1024, snapshot_sender::max_chunk_bytes}},
-          [](const role_context& context) -> caf::expected<caf::actor> {
-            auto options = replica_options(context);
-            auto before = recover_replica(*context.environment, options);
-            if (!before)
-              return before.error();
-            return caf::actor_cast<caf::actor>(
-              context.environment->system().spawn<replica>(context.environment, std::move(*before), options));
-          },
-          [](const cluster& config) -> std::optional<std::string> {
-            auto& own = config.options_of("replica");
-            constexpr size_t max_seconds = 5; // The longest acceptable time for one chunk.
-            if (own.bytes("snapshot-chunk") <= max_seconds * own.bytes("snapshot-rate"))
-              return std::nullopt;
-            return "[replica] snapshot-chunk is more than snapshot-rate allows in 5 s; lower the chunk size or raise the rate";
-          },
-          verify_snapshots,
-          true,
-          restore_backup};
+  return {
+    "replica",
+    "performs decided commands on the state machine",
+    {{"window", kind::number, "256", "WINDOW: how far slot_in may run ahead of slot_out", 1, 1024},
+     {"batch-limit", kind::bytes, "1MiB", "maximum size of a batch; a larger request gets its own slot", 1024, 16 << 20},
+     {"batch-count", kind::number, "4096", "", 1, int64_t{max_requests}},
+     {"waiting-limit", kind::bytes, "96MiB", "maximum size of waiting requests, of waiting reads and of waiting decisions",
+      16 << 20},
+     {"peer-limit", kind::bytes, "16MiB", "", 64 << 10},
+     {"session-lifetime", kind::duration, "1h", "idle time after which a session expires", 1000},
+     {"command-time-limit", kind::duration, "4min",
+      "time after which a command ends its node, and fails if it has ended all replicas; 0 means none"},
+     {"hold-version", kind::flag, "false", "keeps the version from rising by itself, a day after an upgrade and in a restore"},
+     {"snapshot-after", kind::bytes, "64MiB", "decided bytes between snapshots; at least a quarter of the last snapshot's size",
+      4096},
+     {"compare-interval", kind::duration, "10min",
+      "minimum time between snapshots at which the replicas compare their states; 0 means only on request"},
+     {"snapshot-rate", kind::bytes, "256MiB", "maximum bytes per second when fetching a snapshot", 64 << 10},
+     {"snapshot-chunk", kind::bytes, "256KiB", "", 1024, snapshot_sender::max_chunk_bytes}},
+    [](const role_context& context) -> caf::expected<caf::actor> {
+      auto options = replica_options(context);
+      auto before = recover_replica(*context.environment, options);
+      if (!before)
+        return before.error();
+      return caf::actor_cast<caf::actor>(
+        context.environment->system().spawn<replica>(context.environment, std::move(*before), options));
+    },
+    [](const cluster& config) -> std::optional<std::string> {
+      auto& own = config.options_of("replica");
+      constexpr size_t max_seconds = 5; // The longest acceptable time for one chunk.
+      if (own.bytes("snapshot-chunk") <= max_seconds * own.bytes("snapshot-rate"))
+        return std::nullopt;
+      return "[replica] snapshot-chunk is more than snapshot-rate allows in 5 s; lower the chunk size or raise the rate";
+    },
+    verify_snapshots,
+    true,
+    restore_backup};
 }
 
 } // namespace synod

@@ -93,6 +93,7 @@ struct restore_context {
   using append = std::function<caf::error(const message<schema::Pvalue>&)>;
   /// Calls its argument with each decided pvalue, starting at `slot_out`, one per slot. Empty if there are no such pvalues.
   const std::function<caf::error(const append&)>& decided;
+  cluster_version min_version{}; ///< the version of the backup rises to this one
 };
 
 /// Describes a role: a typed actor that implements at least `role_actor`. The actor receives the handles of other roles, local

@@ -17,6 +17,8 @@ public:
   virtual void use_rules(uint16_t version) = 0;
   /// Returns whether these rules allow a better format than that of the open files.
   virtual bool is_outdated() const = 0;
+  /// Returns why the newest rules might refuse commands that work now, or an empty text.
+  virtual std::string raise_risk() const { return {}; }
   /// Rewrites the last commit in the new format, while no reader exists. A crash leaves the old or the new files. After an
   /// exception without a `failure`, as for a full disk, the old files are still in use. `on_progress` may throw to stop it.
   virtual void convert(const progress& on_progress) = 0;

@@ -13,6 +13,7 @@
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
+#include <spdlog/fmt/ranges.h>
 
 #include <deque>
 #include <iostream>
@@ -119,9 +120,17 @@ int restore_backup(const registry& known, const cluster& file, const fs::path& b
     print_warning(fmt::format("'{}' also has the foreign keys of other groups, because the backup is of '{}'; delete them with a "
                               "command of the application, or sums over all groups count them several times",
                               file.name, restored->origin.cluster));
+  if (restored->version != restored->old_version)
+    print_warning(
+      fmt::format("the backup has version {}, and the new cluster has version {}{}{}. To keep the version, set "
+                  "replica.hold-version, and restore into an empty directory again",
+                  to_string(restored->old_version), to_string(restored->version),
+                  restored->changes.empty() ? "" : ", in which these results change: ", fmt::join(restored->changes, "; ")));
   if (json)
-    std::cout << json_text(
-      nlohmann::json{{"node", file.bootstrap_node().name}, {"directory", directory.string()}, {"slot_out", info.slot_out}})
+    std::cout << json_text(nlohmann::json{{"node", file.bootstrap_node().name},
+                                          {"directory", directory.string()},
+                                          {"slot_out", info.slot_out},
+                                          {"changed_results", restored->changes}})
               << std::endl;
   else
     print_created(

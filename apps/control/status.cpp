@@ -117,9 +117,11 @@ std::string upgrade_text(reports_ref reports) {
       later += fmt::format("{}node {} supports {}", later.empty() ? "" : ", ", report.node.name, to_string(newest));
   if (later.empty())
     return "";
-  return "\nVersion " + to_string(in_use) + " of the state machine is in use; " + later
-         + ".\nAfter all nodes are upgraded, run synod-ctl raise-version. Until then, new commands are refused and nodes can go "
-           "back.\n";
+  auto knows = std::ranges::find_if(reports, [](auto& report) { return report.status && report.status->hasRaiseOutlook(); });
+  return fmt::format(
+    "\nVersion {} of the state machine is in use; {}.\n{}After all nodes are upgraded, synod-ctl raise-version raises "
+    "it at once. Until then, new commands are refused and nodes can go back.\n",
+    to_string(in_use), later, knows == reports.end() ? "" : fmt::format("{}\n", knows->status->getRaiseOutlook().cStr()));
 }
 
 /// Likewise no problem, because only a new cluster removes it.
@@ -127,7 +129,7 @@ std::string hash_key_text(reports_ref reports) {
   if (std::ranges::none_of(reports, [](auto& report) { return report.replica().getLacksHashKey(); }))
     return "";
   return "\nThis cluster keeps the unkeyed hash of release 1.0, so chosen key names can slow it down.\nIf outsiders choose key "
-         "names, restore a backup that was taken after raise-version; see upgrades.md.\n";
+         "names, restore a new backup; see upgrades.md.\n";
 }
 
 std::string replicas_table(reports_ref reports) {

@@ -417,6 +417,12 @@ public:
     return lacks_checksums() && or_fail(of_.failure_, [this] { return has_user_schema(of_.opened_->main()); });
   }
 
+  std::string raise_risk() const override {
+    constexpr const char* count = "SELECT count(*) FROM main.sqlite_schema WHERE type = 'table' AND rootpage = 0";
+    auto has_search = !allows_checksums_ && or_fail(of_.failure_, [&] { return of_.checked_open().main().number(count) > 0; });
+    return has_search ? "the database has a virtual table, and rules 3 refuse some searches of FTS5" : "";
+  }
+
   // VACUUM could reserve the bytes too, but it may renumber rows.
   void convert(const progress& on_progress) override {
     or_fail(of_.failure_, [&] {

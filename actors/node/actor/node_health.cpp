@@ -5,6 +5,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include <format>
+
 namespace synod {
 
 node_health::node_health(node_actor::base& actor, const node_actor_options& options, const node_members& members,
@@ -83,11 +85,19 @@ void node_health::on_health_of_peer(schema::Health::Reader health) {
       !in_process_.contains(other) && !links_.table().leads_to(other, actor_.current_sender()))
     return events_.ignored("Health", "the sender is not a connected peer");
   probes_.on_health_of_peer(health);
+  raise_.on_report(health.getRound().getNode(), health.getRaise(), actor_.clock().now());
+}
+
+void node_health::on_performed(const message<schema::Performed>& reported) {
+  probes_.on_report(reported);
+  if (reported->getNode() == options_.self && raise_.note_risk(reported->getRaiseRisk().cStr()))
+    store_release_start();
 }
 
 void node_health::start() {
   schedule_round();
   store_crashes(crashes_.after_crash());
+  store_release_start();
   if (crashes_.in_loop() > 0)
     options_.log->warn("this node has crashed {0} times in a row, so ok-to-stop relies on it only after {1} s; crashes={0}",
                        crashes_.in_loop(), crash_count::stable_after.count());
@@ -121,7 +131,8 @@ void node_health::on_probe_timer() {
     active.insert(other);
   if (crashes_.on_uptime(uptime()))
     store_crashes(crashes_.after_crash());
-  auto judged = probes_.end_round(members_.known().all().latest(), active, now, weaknesses());
+  auto judged = probes_.end_round(members_.known().all().latest(), active, now, weaknesses(),
+                                  [&](auto health) { raise_.report(health.initRaise(), options_.host->wall_clock_ms(), now); });
   links_.send_to_peers(judged);
   for (auto& [other, actor] : in_process_)
     actor_.send(caf::actor_cast<node_actor>(actor), judged);
@@ -154,6 +165,56 @@ void node_health::lead_if_preferred(schema::Health::Reader judged) {
   mark_rare<"node: the preferred leader returns">();
   options_.log->info("this node is the preferred leader, and replaces node {0}; leader={0}", leader);
   caf::anon_send(role("leader"), lead_atom_v);
+}
+
+/// A failure is ignored, because the node must run on a full disk. Its next start then begins the day again.
+void node_health::store_release_start() {
+  options_.files->submit(disk::lane::background, raise_.start().store(*options_.files, options_.directory), {});
+}
+
+automatic_raise::outlook node_health::raise_outlook(const change_context& node) const {
+  using enum automatic_raise::outlook::kind;
+  auto found = raise_.judge(node.version_in_use(), node.latest(), node.now);
+  if (found.what != planned)
+    return found;
+  if (node.engine_in_use().is_released())
+    return {unready, "the engine is released"};
+  for (auto& [other, link] : node.links.all()) // A joining node may become a member at any moment.
+    if (link.connection() && !link.connection()->newest.includes(raise_.start().target))
+      return {unready, fmt::format("node {} runs another release", link.name)};
+  return found;
+}
+
+void node_health::raise_version_if_due(const change_context& node) {
+  auto next = raise_outlook(node);
+  if (next.what != automatic_raise::outlook::kind::planned || next.wait.count() > 0 || !node.members.is_member(options_.self))
+    return;
+  auto version = cluster_version::higher(node.version_in_use(), raise_.start().target);
+  events_.changed("raising the version", "all nodes have run their release for a day");
+  builder<schema::Raise> raise;
+  version.write(*raise);
+  raise->setConfiguration(node.members.number());
+  caf::anon_send(role("replica"), raise.finish());
+}
+
+void node_health::describe_raise(const change_context& node, schema::NodeStatus::Builder status, status_entries& to) const {
+  using enum automatic_raise::outlook::kind;
+  auto next = raise_outlook(node);
+  auto version = to_string(cluster_version::higher(node.version_in_use(), raise_.start().target));
+  auto time = std::chrono::milliseconds{options_.host->wall_clock_ms()} + next.wait;
+  if (next.what == planned)
+    status.setRaiseOutlook(
+      std::format("It rises to {} by itself at {:%F %H:%M} UTC, unless you set replica.hold-version.", version,
+                  std::chrono::ceil<std::chrono::minutes>(std::chrono::sys_time<std::chrono::milliseconds>{time})));
+  else if (next.what != needless)
+    status.setRaiseOutlook(fmt::format("It does not rise by itself now: {}.", next.reason));
+  to.gauge("automatic raise timestamp ms", next.what == planned ? time : std::chrono::milliseconds{0},
+           "When the version rises by itself, since 1970; 0 if that is not planned")
+    .problem(
+      "version-not-raised", next.what == risky,
+      fmt::format("the cluster lacks the fixes of version {}, which might fail commands that work now: {}; check the upgrade "
+                  "guide, and run synod-ctl raise-version",
+                  version, next.reason));
 }
 
 void node_health::send_probes() {

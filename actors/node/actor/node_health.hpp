@@ -24,6 +24,7 @@ public:
   const link_watch& watch() const { return probes_.links(); }
   status_entries describe(schema::Health::Reader judged) const;
   void describe_preference(schema::NodeStatus::Builder status, status_entries& to) const;
+  void describe_raise(const change_context& node, schema::NodeStatus::Builder status, status_entries& to) const;
   void write_peer_memory(const configuration& members, schema::NodeStatus::Builder to) const {
     probes_.write_peer_memory(members, to);
   }
@@ -41,7 +42,9 @@ public:
   void on_probe_timer();
   void on_highest(schema::Highest::Reader highest) { probes_.on_highest(highest, actor_.clock().now()); }
   void on_probe_read(const message<schema::QueryReplies>& replies);
-  void on_performed(const message<schema::Performed>& reported) { probes_.on_report(reported); }
+  void on_performed(const message<schema::Performed>& reported);
+  /// Call it every second.
+  void raise_version_if_due(const change_context& node);
   void on_health_of_peer(schema::Health::Reader health);
   void on_readiness(const role_readiness& reported);
   void on_stopping(node_id stopping);
@@ -51,6 +54,8 @@ private:
   health_probes::time_point running_time() const { return options_.host->running_time(actor_.clock()); }
   node_weaknesses weaknesses() const;
   void store_crashes(uint32_t count);
+  void store_release_start();
+  automatic_raise::outlook raise_outlook(const change_context& node) const;
   void schedule_round();
   void send_probes();
   void report(const message<schema::Health>& judged);
@@ -65,6 +70,7 @@ private:
   health_probes::time_point started_ = actor_.clock().now();
   health_history history_;
   crash_count crashes_{options_.crashes};
+  automatic_raise raise_{options_.self, options_.start_of_release, options_.file->options_of("replica").flag("hold-version")};
   leader_preference preference_{members_.config()->times()};
   std::optional<leader_info> reported_leader_;
 };

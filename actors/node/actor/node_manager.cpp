@@ -104,6 +104,7 @@ void node_manager::on_tick() {
   members_.retry_store();
   links_.connect_to_absent();
   heal();
+  health_.raise_version_if_due(knowledge());
   links_.search_members();
   members_.leave_if_not_needed();
   members_.check_files();
@@ -279,6 +280,7 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
     of_node.problem("role-silent", true,
                     "role " + role + " of this node is not running or does not answer; check the node's log");
   health_.describe_preference(*built, of_node);
+  health_.describe_raise(knowledge(), *built, of_node);
   links_.table().describe(*built, of_node, clock().now());
   members_.describe(*built, of_node, knowledge());
   auto is_member = members().is_member(options_.self);

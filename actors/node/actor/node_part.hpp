@@ -3,6 +3,7 @@
 
 #include "synod/actors/node/links/link_table.hpp"
 #include "synod/actors/node/links/release.hpp"
+#include "synod/actors/node/members/automatic_raise.hpp"
 #include "synod/actors/node/members/healing.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/events.hpp"
@@ -57,6 +58,7 @@ struct node_actor_options {
   std::function<void(schema::NodeStatus::Builder, status_entries&)> describe_process;
   int64_t last_backup_ms = 0; ///< as stored in `last_backup_file`
   uint32_t crashes = 0;       ///< the result of `crash_count::read`
+  release_start start_of_release{};
 };
 
 /// A part of the node actor. Each part owns the state of one concept, and holds its conversations in the actor's name.

@@ -98,7 +98,8 @@ bool health_probes::needs_other_replicas() const {
 }
 
 message<schema::Health> health_probes::end_round(const configuration& members, const node_set& active, time_point now,
-                                                 const node_weaknesses& known) {
+                                                 const node_weaknesses& known,
+                                                 const std::function<void(schema::Health::Builder)>& add) {
   links_.end_round(active);
   auto any_serves = std::ranges::any_of(replicas_, [&](auto& entry) { return serves(entry.second, now); });
   for (auto& [node, replica] : replicas_) {
@@ -116,6 +117,8 @@ message<schema::Health> health_probes::end_round(const configuration& members, c
   round.setCountsSilence(members.quorum().satisfied_by(active));
   round.setMaxSilentRounds(links_.max_silent_rounds());
   round.setFront(front(members));
+  if (add)
+    add(*health);
   for (auto& [node, replica] : replicas_)
     if (replica.condition == schema::ReplicaCondition::WORKING && active.contains(node) && replica.confirmed)
       replica.confirmed = std::min(now, *replica.confirmed + timing::probe_interval);

@@ -66,7 +66,8 @@ public:
   /// Call it in each round. `active` has this node, and those from which bytes have arrived since the previous call.
   /// Returns the result of `judge`, with the round.
   message<schema::Health> end_round(const configuration& members, const node_set& active, time_point now,
-                                    const node_weaknesses& known = {});
+                                    const node_weaknesses& known = {},
+                                    const std::function<void(schema::Health::Builder)>& add = {});
   void on_health_of_peer(schema::Health::Reader health);
 
   void on_highest(schema::Highest::Reader highest, time_point now);

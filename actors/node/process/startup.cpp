@@ -8,6 +8,7 @@
 #include "synod/actors/role/disk_errors.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
+#include "synod/actors/role/machine/self_raising.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
 
 #include <spdlog/spdlog.h>
@@ -169,6 +170,8 @@ caf::error startup::start_roles(const registry& definitions, const environment_p
   release_ = release{machine};
   if (auto problem = count_start(host->files()))
     return problem;
+  start_of_release_ = {automatic_version(*host->make_state_machine(), machine), directory_.incarnation(), host->wall_clock_ms()};
+  start_of_release_.continue_stored(host->files(), path());
   auto may_have_log = !steps.has_links() || may_have_taken_part(members_, *known_, id_);
   auto commands = check_stored_commands(host->files(), path(), machine, may_have_log);
   if (!commands && !is_unreadable(commands.error())) // A bad block must not prevent the start.
@@ -233,6 +236,7 @@ node_manager::options startup::node_options(environment& host) const {
   options.known = known_;
   options.last_backup_ms = last_backup_ms_;
   options.crashes = crashes_;
+  options.start_of_release = start_of_release_;
   options.own_release = release_;
   options.host = &host;
   options.files = &host.files();

@@ -97,6 +97,7 @@ private:
   uint64_t random_ = 0;
   int64_t last_backup_ms_ = 0;
   uint32_t crashes_ = 0;
+  release_start start_of_release_;
   std::string commands_; // for `store_commands`
   release release_;
   membership members_;

@@ -7,6 +7,7 @@
 #include "synod/actors/node/storage/volume_entries.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/machine/self_raising.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -47,6 +48,17 @@ machine_handle machine_to_check_with(const restore_tools& tools, const cluster& 
     return std::make_unique<unknown_machine>(version_range{1, UINT16_MAX});
   machine_handle made = known->make(config.machine_options, tools.random());
   return made.traits().storage ? std::make_unique<unknown_machine>(made.traits().supported_versions()) : std::move(made);
+}
+
+void raise_version(restored_backup& restored, const machine_handle& machine) {
+  const auto* store = dynamic_cast<const self_raising*>(machine.get());
+  auto from = restored.old_version;
+  auto to = restored.version = cluster_version::higher(from, automatic_version(*machine, machine.traits()));
+  while (from.rules < to.rules)
+    restored.changes.push_back(changes_of_rules(++from.rules, store == nullptr));
+  while (store && from.machine < to.machine)
+    restored.changes.push_back(store->changes_of(++from.machine));
+  std::erase(restored.changes, "");
 }
 
 /// Exists while a restore writes the directory, so that the next restore may delete what a killed one has left.
@@ -121,8 +133,8 @@ caf::error write_directory(const restore_tools& tools, const fs::path& directory
     };
   for (auto& name : self.roles)
     if (auto* role = tools.known.role(name); role && role->restore) // Roles without this hook start empty.
-      if (auto failure = role->restore(
-            {files, directory, config, self.name, from.snapshot, from.slot_out, tools.random, tools.progress_of, decided}))
+      if (auto failure = role->restore({files, directory, config, self.name, from.snapshot, from.slot_out, tools.random,
+                                        tools.progress_of, decided, from.min_version}))
         return failure;
   // The old replicas may have acknowledged all of this log, and the new one needs no other replica's abstention for a failure.
   if (auto failure = frontier_files::create(files, directory, self.id, operation_id{end}))
@@ -192,8 +204,8 @@ caf::error restore_data_directory(const restore_tools& tools, const fs::path& di
   return failure ? runtime_failure(text_of(failure) + " (the restore is incomplete: repeat it)") : failure;
 }
 
-caf::expected<snapshot_description> restore_from_backup(const restore_tools& tools, const cluster& file, const fs::path& backup,
-                                                        const fs::path& directory) {
+caf::expected<restored_backup> restore_from_backup(const restore_tools& tools, const cluster& file, const fs::path& backup,
+                                                   const fs::path& directory) {
   auto described = describe_snapshot(tools.files, backup);
   if (!described)
     return described.error();
@@ -209,11 +221,16 @@ caf::expected<snapshot_description> restore_from_backup(const restore_tools& too
       backup, fmt::format("is a backup of the group '{}', which has the hash slots {} to {}, but '{}' needs {} "
                           "to {}: keys would be missing; use a backup that contains them",
                           described->origin.cluster, held.first, held.end - 1, config.name, needed.first, needed.end - 1));
-  if (auto state = read_state(tools, backup, config); !state)
+  auto state = read_state(tools, backup, config);
+  if (!state)
     return state.error();
-  if (auto failure = restore_data_directory(tools, directory, config, {backup, described->info.slot_out}))
+  restored_backup restored{*described, state->version, state->version, {}};
+  if (state->version.is_set() && !config.options_of("replica").flag("hold-version"))
+    raise_version(restored, state->machine);
+  if (auto failure = restore_data_directory(
+        tools, directory, config, {.snapshot = backup, .slot_out = described->info.slot_out, .min_version = restored.version}))
     return failure;
-  return described;
+  return restored;
 }
 
 } // namespace synod

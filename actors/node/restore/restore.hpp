@@ -27,11 +27,17 @@ inline constexpr const char* restore_scratch_directory = "restore.new";
 
 // All functions below that use the disk block.
 
-/// Creates the data directory of a new cluster that starts with this backup (see `restored_cluster`). Returns the backup's
-/// description. Refuses the backup of a group whose hash slots do not contain those of `file`.
-caf::expected<snapshot_description> restore_from_backup(const restore_tools& tools, const cluster& file,
-                                                        const std::filesystem::path& backup,
-                                                        const std::filesystem::path& directory);
+struct restored_backup : snapshot_description {
+  cluster_version old_version;      ///< of the backup
+  cluster_version version;          ///< of the new cluster
+  std::vector<std::string> changes; ///< the results that differ between these versions, for the operator
+};
+
+/// Creates the data directory of a new cluster that starts with this backup (see `restored_cluster`). Refuses the backup of a
+/// group whose hash slots do not contain those of `file`. A backup has no log, so the cluster gets the `automatic_version`,
+/// unless `file` holds the version.
+caf::expected<restored_backup> restore_from_backup(const restore_tools& tools, const cluster& file,
+                                                   const std::filesystem::path& backup, const std::filesystem::path& directory);
 
 /// Returns a cluster with new ids, whose only member is the bootstrap node of `file`. That node must have the three Paxos roles.
 cluster restored_cluster(const restore_tools& tools, const cluster& file);
@@ -55,6 +61,7 @@ struct initial_state {
   std::function<caf::error(const restore_context::append&)> decided = {};
   /// A data directory of the old cluster, or empty. The new node refuses a program that could not perform that directory's log.
   std::filesystem::path model = {};
+  cluster_version min_version = {}; ///< only without `decided`, whose writes must have their earlier results
 };
 
 /// Creates the data directory of a node that has never started; its roles store their initial state (`role_definition::restore`).

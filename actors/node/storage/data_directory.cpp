@@ -52,7 +52,7 @@ caf::expected<bool> contains_data(disk& files, const fs::path& directory) {
 
 bool data_directory::is_node_file(const std::string& name) {
   return is_file(name) || name == identity_file || name == "commands" || name == "crashes" || name == "last-backup"
-         || name == frontier_files::directory_name;
+         || name == "release-start" || name == frontier_files::directory_name;
 }
 
 caf::error data_directory::wrong_directory(const std::string& problem) const {

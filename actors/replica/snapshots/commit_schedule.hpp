@@ -27,6 +27,7 @@ struct stored_commit {
   bool has_left_work = false; ///< see `machine_storage::wants_commit`
   int64_t log_time = 0;       ///< of the committed state; 0 for a commit of an earlier process
   bool is_outdated = false;   ///< see `storage_format`
+  std::string raise_risk{};   ///< likewise
 };
 
 /// Commits are frequent, because they bound the replay after a crash, and the size of the open transaction. Replies need no

@@ -371,7 +371,8 @@ caf::error copy_rest(snapshot_reader& records, unfinished_file& to, snapshot_inf
 
 caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, const fs::path& directory,
                                            const snapshot_origin& origin, const configurations& members, slot_number slot_out,
-                                           const std::function<uint64_t()>& random, const progress& on_progress, bool has_log) {
+                                           const std::function<uint64_t()>& random, const progress& on_progress, bool has_log,
+                                           cluster_version min_version) {
   auto file = files.open(from);
   if (!file)
     return file.error();
@@ -385,6 +386,8 @@ caf::expected<snapshot_info> copy_snapshot(disk& files, const fs::path& from, co
   head.setRoot(records.head());
   auto fields = head.getRoot<schema::SnapshotHead>();
   write_identity(fields, origin, what, members);
+  if (auto version = cluster_version::of(fields); version.is_set())
+    cluster_version::higher(version, min_version).write(fields);
   if (!has_log)
     engine_choice{}.write(fields);
   if (!has_log && fields.getRules() >= hash_key::first_rules && !hash_key::of(fields).is_set())

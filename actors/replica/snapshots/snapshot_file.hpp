@@ -75,10 +75,11 @@ caf::expected<snapshot_info> restore_snapshot(disk& files, const std::filesystem
 /// Copies a snapshot into `directory` as the initial state of another cluster, with new members, slot and token. Call
 /// `check_snapshot` on `from` first, because this function validates only individual records. Returns the new file's description.
 /// Any engine can load the copy, and it gets a `hash_key` if it lacks one and its rules allow one. Neither applies with
-/// `has_log`, because the writes of the following log must have their earlier results.
+/// `has_log`, because the writes of the following log must have their earlier results. Its version rises to `min_version` first.
 caf::expected<snapshot_info> copy_snapshot(disk& files, const std::filesystem::path& from, const std::filesystem::path& directory,
                                            const snapshot_origin& origin, const configurations& members, slot_number slot_out,
-                                           const std::function<uint64_t()>& random, const progress& on_progress, bool has_log);
+                                           const std::function<uint64_t()>& random, const progress& on_progress, bool has_log,
+                                           cluster_version min_version = {});
 
 /// Writes a snapshot file of a state that no other code uses. `expected` has its token, and an estimated size for the progress.
 caf::error write_snapshot(disk& files, const std::filesystem::path& path, replicated_state& state, const snapshot_origin& origin,

@@ -186,7 +186,8 @@ stored_commit state_directory::commit(replicated_state& state, const retention_p
           .directory_bytes = files_->used_bytes(path()),
           .has_left_work = storage_of(state).wants_commit(),
           .log_time = state.log_time,
-          .is_outdated = format && format->is_outdated()};
+          .is_outdated = format && format->is_outdated(),
+          .raise_risk = format ? format->raise_risk() : ""};
 }
 
 caf::expected<std::string> state_directory::convert(replicated_state& state, const retention_points& points,

@@ -126,6 +126,9 @@ public:
   /// Returns the present values of the options that commands can change (`option_spec::is_first_value`). The replica logs those
   /// that differ from the cluster file.
   virtual std::map<std::string, int64_t> changeable_options() const = 0;
+  /// Returns why commands that work now might exceed a limit under the newest version of the rules, or an empty text. After such
+  /// a report, the version rises only with synod-ctl raise-version.
+  virtual std::string raise_risk() const { return {}; }
   /// Passes the memory of the smallest voting replica, after `begin_batch`, while a restored cluster gets its members. The call
   /// is equal on all replicas, and may be repeated. An override can adapt the limits that no operator has set. Must not throw.
   virtual void fit_into(uint64_t /*memory_bytes*/) {}

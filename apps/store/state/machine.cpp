@@ -412,6 +412,17 @@ const tree& machine::items(std::string_view key, value_type type) const {
   return stored ? stored->items() : none;
 }
 
+std::string machine::raise_risk() const {
+  auto is_near_limit = !has_safe_defaults() && !limit_warning_.text().empty();
+  return is_near_limit ? "a script or command has used half of a limit (script-near-limit), and later versions count more" : "";
+}
+
+std::string machine::changes_of(uint16_t version) const {
+  return version == hardened_version        ? "scripts pay for more of their work and memory"
+         : version == safe_defaults_version ? "jobs return to their lists when a node fails, and limits follow the nodes' memory"
+                                            : "";
+}
+
 uint64_t machine::version(std::string_view name) const {
   auto [index, key] = for_gateways::split_versioned_name(name);
   return databases_[index] ? databases_[index]->version(key) : 0;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/machine/self_raising.hpp"
 #include "synod/apps/store/changes/key_changes.hpp"
 #include "synod/apps/store/changes/subscriber_counts.hpp"
 #include "synod/apps/store/state/command.hpp"
@@ -31,6 +32,7 @@ class machine : public state_machine,
                 public machine_work,
                 public machine_limits,
                 public machine_hashing,
+                public self_raising,
                 private store::listener {
 public:
   using limits = store_limits;
@@ -63,6 +65,8 @@ public:
   std::optional<std::string> begin_transaction(const operation& transaction) override;
   std::optional<std::string> end_transaction() override;
   uint64_t version(std::string_view name) const override;
+  std::string raise_risk() const override;
+  std::string changes_of(uint16_t version) const override;
 
   std::optional<int64_t> next_deadline() const override;
   void end_session(uint64_t id, std::optional<uint64_t> successor, context& at) override;
