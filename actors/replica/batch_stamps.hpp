@@ -17,7 +17,7 @@ namespace synod {
 /// are no requests: for a deadline of the state machine, for Raise, and for a comparison.
 ///
 /// A batch has the version in use, with two exceptions. The first batch of a cluster has the newest version that this replica and
-/// the connected ones support. The next batch after Raise has the version that the operator asked for. A version never rises by
+/// the connected ones support. The next batch after Raise has the requested version. A replica never raises the version by
 /// itself, because operators could then never go back to the previous release.
 ///
 /// The same holds for the engine. A new cluster chooses that of a majority of its replicas, because those with another one will

@@ -67,8 +67,8 @@ def test_each_new_cluster_has_its_own_hash_key_on_all_replicas_and_keeps_it(serv
     assert pages(restored(from_log, "backup")) == order
 
 
-def test_a_cluster_of_release_1_0_gets_a_hash_key_only_from_a_backup_after_raise_version(serving, restored):
-    cluster = Cluster(ALONE, EXTRA)
+def test_a_cluster_of_release_1_0_gets_a_hash_key_only_from_a_backup(serving, restored):
+    cluster = Cluster(ALONE, "[replica]\nhold-version = true\n")
     backup = shutil.copy(pathlib.Path(__file__).parent / "../compatibility/1.0.0/backup", cluster.dir + "/old")
     change(cluster, "restore", backup, cluster.data("a"))
     add_colliding_keys(serving(cluster))

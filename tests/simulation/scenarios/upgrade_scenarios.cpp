@@ -2,6 +2,7 @@
 #include "simulation/scenarios/scenarios.hpp"
 #include "synod/actors/node/health/node_report.hpp"
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
+#include "synod/apps/store/state/machine.hpp"
 
 namespace synod::simulation {
 
@@ -211,6 +212,73 @@ void upgrade_raises_no_alarm(scripted_cluster& cluster) {
   write_a_lot(cluster, a);
 }
 
+// -- the automatic raise --------------------------------------------------------------
+
+/// The store, whose new processes lack the newest version while `is_earlier` is set.
+struct store_of_release : redis::machine {
+  static inline bool is_earlier = false;
+
+  explicit store_of_release(uint64_t seed) : machine{{}, seed} {}
+
+  machine_traits traits() override {
+    auto all = machine::traits();
+    all.versions = version_range{1, newest_};
+    return all;
+  }
+
+  static state_machine_definition definition() {
+    is_earlier = true;
+    return {"store", "", {}, [](const option_values&, uint64_t seed) { return std::make_unique<store_of_release>(seed); }};
+  }
+
+private:
+  uint16_t newest_ = is_earlier ? hardened_version : safe_defaults_version;
+};
+
+void set_clocks(scripted_cluster& cluster, std::chrono::hours ahead) {
+  for (auto at : {a, b, c})
+    cluster.host(at).clocks.set_wall_clock(ahead / 1us, 0);
+  cluster.wait(3s);
+}
+
+uint16_t machine_version(scripted_cluster& cluster) {
+  return report_of(cluster, a).replica().getVersion().getMachineVersion();
+}
+
+void version_rises_after_a_day(scripted_cluster& cluster) {
+  auto restart = [&](node at, bool is_earlier) {
+    store_of_release::is_earlier = is_earlier;
+    cluster.terminate(at);
+    cluster.start(at);
+    cluster.wait(2s);
+  };
+  auto expect_no_raise = [&](std::chrono::hours ahead, const std::string& why) {
+    set_clocks(cluster, ahead);
+    cluster.check(machine_version(cluster) == redis::machine::hardened_version, "the version stays, because " + why);
+  };
+  restart(a, false);
+  restart(b, false);
+  expect_no_raise(25h, "node c has the earlier release");
+  restart(c, false);
+  expect_no_raise(48h, "node c has run the release for 23 hours");
+  restart(c, true);
+  restart(c, false);
+  expect_no_raise(50h, "node c has gone back meanwhile");
+  cluster.terminate(b);
+  cluster.wait(2s);
+  expect_no_raise(73h, "node b may go back");
+  cluster.start(b);
+  cluster.wait(3s);
+  cluster.check(machine_version(cluster) == redis::machine::safe_defaults_version, "the version rises");
+  expect_everywhere(cluster, "SET raised yes", "OK");
+}
+
+void own_version_waits_for_operator(scripted_cluster& cluster) {
+  install(cluster, later, {a, b, c});
+  set_clocks(cluster, 25h);
+  expect_everywhere(cluster, "ORDER 1", refusal);
+}
+
 constexpr scenario_cluster on_earlier{.release = earlier};
 constexpr scenario_cluster with_snapshots{.options = "[replica]\nsnapshot-after = \"4KiB\"\ncompare-interval = \"1ms\"",
                                           .release = earlier};
@@ -222,6 +290,12 @@ constexpr scenario all[] = {
    with_snapshots},
   {"version-never-falls", "a raised version stays in use after a restart with one node down", version_never_falls,
    with_snapshots},
+  {"version-rises-after-a-day",
+   "the store's version rises by itself when all nodes have run the release for a day",
+   version_rises_after_a_day,
+   {.machine = store_of_release::definition}},
+  {"own-version-waits-for-operator", "the version of a user's state machine never rises by itself",
+   own_version_waits_for_operator, on_earlier},
   {"old-release-joins", "apply refuses a replica below the version in use", old_release_joins, {.release = later}},
   {"command-lacks-version", "a release that adds a command to an existing version is refused", command_lacks_version, on_earlier},
   {"one-replica-differs", "a replica that differs is quarantined, its node keeps working, and removing its snapshots repairs it",

@@ -769,4 +769,40 @@ TEST_CASE_FIXTURE(keeping_fixture, "closing_request closes an open session") {
   CHECK(operation_of((*closes)->getCommands().getOperations(), 0).what() == operation::kind::close);
 }
 
+TEST_CASE_FIXTURE(fixture, "the next session repeats the commands that a fence has skipped, in order") {
+  builder<schema::CommandReplies> fence;
+  fence->setSession(77);
+  fence->setFirstCid(2);
+  fence->setRefused(true);
+  fence->setFenced(true);
+  open();
+  for (uint64_t number = 1; number <= 3; ++number) {
+    submit(number, std::string(number, 'x'));
+    REQUIRE(sent() == fmt::format("77: {}+1", number));
+  }
+  subject.submit({2, 1}, at(0), [](auto& out) { out.command({"SET", "abandoned"}); });
+  submit(4, "xxxx");
+  SUBCASE("if the client has all earlier replies") {
+    subject.on_command_replies(responses(77, 1, {10}), at(0), to);
+    CHECK(subject.on_command_replies(fence.finish(), at(0), to));
+    auto opening = *subject.next_request(at(0));
+    CHECK(opening->getOpen().getReplaces() == 77);
+    CHECK(opening->getOpen().getSkippedFrom() == 2);
+    subject.drop_unsent([](uint64_t connection) { return connection == 2; }, to);
+    subject.on_opened(opened(opening->getOpen().getNumber(), 78), at(0), to);
+    auto again = *subject.next_request(at(0));
+    std::string texts;
+    for (operation_reader all{again->getCommands().getOperations()}; all.next();)
+      texts += std::string{all->texts()[1]} + " ";
+    CHECK(texts == "xx xxx xxxx ");
+    subject.on_command_replies(responses(78, 1, {20, 30, 40}), at(0), to);
+    CHECK(to.take() == "1/1=10 2/1=not-sent 1/2=20 1/3=30 1/4=40 ");
+    CHECK(subject.outstanding_bytes() == 0);
+  }
+  SUBCASE("but not after a missing reply") {
+    CHECK_FALSE(subject.on_command_replies(fence.finish(), at(0), to));
+    CHECK(to.take() == "1/1=lost 1/2=refused 1/3=refused ");
+  }
+}
+
 } // namespace synod::client_session_test

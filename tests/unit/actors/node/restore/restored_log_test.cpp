@@ -335,4 +335,19 @@ TEST_CASE_FIXTURE(fixture, "a slot can be marked as failed, and membership chang
   CHECK(perform({3}) == "ac");
 }
 
+TEST_CASE_FIXTURE(fixture, "a command that a fence has skipped is restored only from the session that has repeated it") {
+  builder<schema::Request> fence;
+  fence->setClose(first);
+  fence->setOnlyFences(true);
+  builder<schema::Request> next;
+  next->initOpen().setNumber(6);
+  next->getOpen().setReplaces(first);
+  next->getOpen().setSkippedFrom(2);
+  write("a",
+        {opening(1, 5), appending(2, first, 1, {"1"}), at{3}.with({fence.finish()}), appending({4, new_ballot}, first, 2, {"2"}),
+         at{5, new_ballot}.with({next.finish()}), appending({6, new_ballot}, opened_at(5), 1, {"2"})});
+  CHECK(perform() == "12");
+  CHECK(gaps == "");
+}
+
 } // namespace synod::restored_log_test

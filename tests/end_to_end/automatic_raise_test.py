@@ -1,0 +1,128 @@
+"""The version of a cluster from an earlier release rises by itself. Its nodes have wall clocks that the cases move."""
+
+import pathlib
+import shutil
+
+import pytest
+
+from clocks_test import FAKETIME, Clock
+from cluster import EVERY_ROLE, Cluster, wait_until
+from ledgers import LATER_SQLITE, Ledger
+from members import EXTRA, change, ctl
+
+FIXTURES = pathlib.Path(__file__).parent / "../compatibility"
+HOUR = 3600
+HOLD = "[replica]\nhold-version = true\n"
+pytestmark = pytest.mark.skipif(not FAKETIME, reason="libfaketime is missing; tests/run installs it")
+
+
+def upgraded(cluster, directories, environment=None):
+    cluster.clocks = [Clock(cluster, node) for node in "ab"]
+    for node in "ab":
+        shutil.copytree(FIXTURES / directories / node, cluster.data(node))
+        cluster.environment[node].update(environment or {})
+    return cluster
+
+
+def store(release, extra=""):
+    return upgraded(Cluster(dict.fromkeys("ab", EVERY_ROLE), extra=extra), release + "/data")
+
+
+def database(release):
+    return upgraded(Ledger(layout=dict.fromkeys("ab", EVERY_ROLE)), release + "/database/data", LATER_SQLITE)
+
+
+def set_clocks(cluster, hours):
+    for clock in cluster.clocks:
+        clock.step(hours * HOUR)
+
+
+def versions(cluster, node="a"):
+    """Returns the version in use and the newest one."""
+    replica = cluster.status()[node]["roles"]["replica"]
+    return [(replica[prefix + "rules version"], replica[prefix + "state machine version"]) for prefix in ("", "newest ")]
+
+
+def is_raised(cluster):
+    in_use, newest = versions(cluster)
+    return in_use == newest
+
+
+def await_text(cluster, text):
+    wait_until(lambda: text in ctl(cluster, "status")[1], "status says: " + text, 60)
+
+
+def restart(cluster):
+    for node in "ab":
+        assert cluster.terminate(node) == 0
+    cluster.start(*"ab")
+    cluster.wait_for_service()
+
+
+@pytest.mark.parametrize("release", ["1.0.0", pytest.param("1.1.0", marks=pytest.mark.main_use)])
+def test_the_version_rises_after_a_day_although_the_nodes_restart(serving, release):
+    cluster = serving(store(release))
+    await_text(cluster, "by itself at 20")
+    set_clocks(cluster, 23)
+    restart(cluster)
+    await_text(cluster, "by itself at 20")
+    assert not is_raised(cluster)
+    set_clocks(cluster, 25)
+    wait_until(lambda: is_raised(cluster), "the raise", 60)
+    assert cluster.client("b").retry("LRANGE", "writes", 0, -1) == [b"in the snapshot", b"in the log"]
+    change(cluster, "compare-states")
+
+
+def test_the_option_holds_the_version(serving):
+    cluster = serving(store("1.1.0", HOLD))
+    set_clocks(cluster, 25)
+    await_text(cluster, "has the option replica.hold-version")
+    restart(cluster)
+    assert not is_raised(cluster)
+    change(cluster, "raise-version")
+    assert is_raised(cluster)
+
+
+def test_a_script_near_its_limit_needs_an_operator_even_after_a_restart(serving):
+    cluster = serving(store("1.0.0"))
+    client = cluster.client("b", 60)
+    client("CONFIG", "SET", "synod-script-memory", 4 << 20)
+    assert client("EVAL_RO", "local t = {} for i = 1, 25 do t[i] = ('x'):rep(100000 + i) end return #t", 0) == 25
+    wait_until(lambda: "version-not-raised" in cluster.problems(), "the problem", 60)
+    restart(cluster)
+    set_clocks(cluster, 25)
+    await_text(cluster, "at node b, a script or command has used half of a limit")
+    assert not is_raised(cluster)
+    change(cluster, "raise-version")
+    wait_until(lambda: "version-not-raised" not in cluster.problems(), "the end of the problem", 60)
+
+
+def test_a_database_under_rules_1_needs_an_operator(serving):
+    cluster = serving(database("1.0.0"))
+    set_clocks(cluster, 25)
+    wait_until(lambda: "version-not-raised" in cluster.problems(), "the problem", 60)
+    assert versions(cluster)[0][0] == 1
+
+
+def test_a_database_under_rules_2_gets_the_newest_rules(serving):
+    cluster = serving(database("1.1.0"))
+    set_clocks(cluster, 25)
+    wait_until(lambda: is_raised(cluster), "the raise", 60)
+    wait_until(lambda: all(cluster.logged(node, "has converted its database") for node in "ab"), "the conversions", 60)
+
+
+def test_a_database_with_full_text_search_needs_an_operator(serving):
+    cluster = serving(database("1.1.0"))
+    cluster.sql("a", "CREATE VIRTUAL TABLE documents USING fts5(text)")
+    wait_until(lambda: "version-not-raised" in cluster.problems(), "the problem", 60)
+
+
+@pytest.mark.main_use
+@pytest.mark.parametrize("is_held", [False, True])
+def test_a_restored_backup_gets_the_newest_version_and_a_hash_key(serving, is_held):
+    cluster = Cluster({"a": EVERY_ROLE}, extra=HOLD if is_held else EXTRA)
+    status, _, warnings = ctl(cluster, "restore", shutil.copy(FIXTURES / "1.0.0/backup", cluster.dir), cluster.data("a"))
+    assert status == 0 and ("scripts pay for more of their work" in warnings) != is_held
+    assert serving(cluster).client("a", 60).retry("LRANGE", "writes", 0, -1) == [b"in the snapshot"]
+    assert is_raised(cluster) != is_held
+    assert ("unkeyed hash" in change(cluster, "status")) == is_held
