@@ -201,8 +201,10 @@ void replica::perform_decided() {
     auto is_new = !execution_->is_in_batch();
     if (!(is_new ? failures_.admit(decided, now) : failures_.may_continue(now)))
       break; // An operation of this batch may have to fail.
-    if (is_new)
+    if (is_new) {
       proposer_.on_decided(decided, now);
+      batch_started_ = now;
+    }
     perform(decided, now);
   }
   if (slot_out() != before)
@@ -477,7 +479,7 @@ void replica::note_performed(const message<schema::Pvalue>& decided, time_point 
       snapshots_.want_durable(slot_out());
   }
   snapshots_.performed(decided.size_bytes(), runner_.batch_work());
-  longest_batch_ = std::max<std::chrono::nanoseconds>(longest_batch_, runner_.batch_work());
+  longest_batch_ = std::max(longest_batch_, clock().now() - batch_started_);
   comparison_.on_performed(execution_->take_failed_writes());
   if (auto mark = decided->getValue().getComparison(); mark != comparison_schedule::mark::NONE)
     snapshots_.start_comparison(mark, now);

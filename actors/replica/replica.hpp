@@ -298,7 +298,8 @@ private:
   lasting_facts lasting_;
   performed_history history_;
   latency_histogram perform_times_;
-  std::chrono::nanoseconds longest_batch_{0};
+  time_point batch_started_{};
+  time_point::duration longest_batch_{0};
   replica_condition condition_{options_.times.max_lag()};
   time_point wakes_at_{};                 // when the next wake_atom arrives
   bool has_postponed_work_ = false;       // of the state machine, perhaps
