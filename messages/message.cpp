@@ -187,8 +187,9 @@ kj::ArrayPtr<capnp::word> message_builder::allocateSegment(unsigned minimum_size
     first_used_ = true;
     return {reinterpret_cast<capnp::word*>(first_.get() + 1), first_size_};
   }
-  // Segment sizes double, so that a builder needs few segments.
-  auto size = std::max<size_t>(minimum_size, first_size_ << std::min<size_t>(more_.size() + 1, 10));
+  // Segment sizes double, so that a builder needs few segments. The unused part of the last one takes memory too.
+  constexpr size_t max_spare_words = (4u << 20) / sizeof(uint64_t);
+  auto size = std::max<size_t>(minimum_size, std::min(first_size_ << std::min<size_t>(more_.size() + 1, 10), max_spare_words));
   more_.push_back(zeroed(size));
   return {reinterpret_cast<capnp::word*>(more_.back().get()), size};
 }

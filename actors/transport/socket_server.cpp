@@ -314,10 +314,14 @@ void socket_server::send(uint64_t id, std::string& bytes) {
   unauthenticated_timer timer{connection};
   if (!connection.tls)
     return write(connection, bytes);
-  if (!connection.tls->write(std::exchange(bytes, {})))
-    return close(id);
-  auto encrypted = connection.tls->take_output();
-  write(connection, encrypted);
+  constexpr size_t part_bytes = 1u << 20; // Encrypting a large reply at once would need three times its size.
+  const auto plain = std::exchange(bytes, {});
+  for (size_t at = 0; at < plain.size() && !connection.closing; at += part_bytes) {
+    if (!connection.tls->write(std::string_view{plain}.substr(at, part_bytes)))
+      return close(id);
+    auto encrypted = connection.tls->take_output();
+    write(connection, encrypted);
+  }
 }
 
 void socket_server::write(accepted_socket& connection, std::string& bytes) {

@@ -415,7 +415,13 @@ void writer::elements(capnp::List<schema::Reply>::Reader all, schema::Reply::Sha
     set(all.size());
   else
     array(shape == kind::PAIRS ? all.size() / 2 : all.size());
+  constexpr size_t large_bytes = 1u << 20;
+  auto start = out_.size(), reserve_at = start + large_bytes;
   for (unsigned i = 0; i < all.size(); ++i) {
+    if (out_.size() >= reserve_at) { // A buffer that doubles would take three times the memory of a large reply.
+      out_.reserve(std::min<size_t>(limit_bytes_, start + all.totalSize().wordCount * sizeof(capnp::word)));
+      reserve_at = SIZE_MAX;
+    }
     if (shape == kind::PAIRS && i % 2 == 0)
       array(2);
     if (shape != kind::NESTED_MAP) {

@@ -12,8 +12,13 @@ constexpr auto purge_delay_option = mi_option_purge_delay;
 #endif
 
 [[maybe_unused]] const auto settings = [] {
+  auto limit = synod::memory_limits{}.lowest().value_or(UINT64_MAX);
+#if MI_MALLOC_VERSION < 210
+  if (limit <= uint64_t{1} << 30) // The cache of freed segments would keep one more copy of a large reply.
+    mi_option_set(mi_option_segment_decommit_delay, 0);
+#endif
   // Both settings trade memory for speed. With 256 MiB of large values, they raised the peak from 840 to 1,280 MiB.
-  if (auto limit = synod::memory_limits{}.lowest(); limit && *limit <= uint64_t{4} << 30)
+  if (limit <= uint64_t{4} << 30)
     return false;
   // Use huge pages if the kernel offers them. On a virtual machine, a store of a few hundred megabytes then loads several times
   // faster after a start.
