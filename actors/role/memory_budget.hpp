@@ -32,14 +32,9 @@ constexpr uint64_t unread_bytes(uint64_t memory) {
   return in_whole_mebibytes(std::clamp(memory / 8, 64 * mebibyte, 512 * mebibyte));
 }
 
-/// For the rows of one SQL query, including their later forms on the way to the client.
-constexpr uint64_t query_result_bytes(uint64_t memory) {
+/// For one SQL query: its rows on their way to the client, and the growth of the process while it runs.
+constexpr uint64_t query_bytes(uint64_t memory) {
   return memory / 3;
-}
-
-/// For the growth of the process during one SQL query, which includes the intermediate values of SQLite.
-constexpr uint64_t query_growth_bytes(uint64_t memory) {
-  return memory / 2;
 }
 
 } // namespace synod::memory_budget

@@ -165,11 +165,12 @@ public:
     rules_.random_source = &at;
     file_system_.now_ms = at.now.time_since_epoch().count();
     sqlite3_set_last_insert_rowid(connection_.get(), 0);
+    statements_.use_memory(at.memory_bytes);
     if (is_write)
       return write(command, at.attempt);
     or_fail(failure_, [this] { read_schema_.run(); }); // After an interrupt, SQLite would keep a part of the statistics.
     limit_ = std::make_unique<query_limit>(connection_, file_system_, options_.max_query_time,
-                                           waited_.value_or(time_since_first_read(at.attempt)), at.attempt);
+                                           waited_.value_or(time_since_first_read(at.attempt)), at.attempt, at.memory_bytes);
     command();
   }
 

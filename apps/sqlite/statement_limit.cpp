@@ -1,6 +1,7 @@
 #include "synod/apps/sqlite/statement_limit.hpp"
 
 #include "synod/actors/role/hosting/worker.hpp"
+#include "synod/actors/role/memory_budget.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -21,17 +22,20 @@ statement_limit::statement_limit(const connection& in) : handle_{in.get()} {
 }
 
 query_limit::query_limit(const connection& in, const file_system& files, milliseconds max_time, milliseconds waited,
-                         machine_attempt* attempt)
+                         machine_attempt* attempt, uint64_t memory_bytes)
   : statement_limit{in},
     files_{files},
     max_time_{max_time},
     left_time_{std::max(max_time - waited, std::min(max_time, min_time))},
     attempt_{attempt},
-    space_{files.directory(), started_} {}
+    space_{files.directory(), started_},
+    growth_{memory_budget::query_bytes(memory_bytes), started_} {}
 
 std::string query_limit::reason() const {
   if (space_.was_exceeded() && has_written())
     return "the query was stopped, because its temporary files would fill the disk";
+  if (growth_.was_exceeded())
+    return "the query was stopped, because it would fill the memory of this node";
   auto text = fmt::format("the query was stopped after {} ms (max_query_time)", max_time_.count());
   auto waited = max_time_ - left_time_;
   return waited < min_time ? text : fmt::format("{}, of which it has waited {} ms for other queries", text, waited.count());
@@ -39,8 +43,8 @@ std::string query_limit::reason() const {
 
 bool query_limit::is_reached() {
   auto now = clock::now();
-  return (space_.is_exceeded(now) && has_written()) || now - started_ >= left_time_ || (attempt_ && attempt_->should_stop())
-         || worker::is_awaited(); // A node that stops drops the result.
+  return (space_.is_exceeded(now) && has_written()) || growth_.is_exceeded(now) || now - started_ >= left_time_
+         || (attempt_ && attempt_->should_stop()) || worker::is_awaited(); // A node that stops drops the result.
 }
 
 // The interrupt lasts while any statement runs. With a second one, such as that of FTS5, it could reach the next write.

@@ -1,9 +1,10 @@
-// Bounds the time and the disk space of queries and writes.
+// Bounds the time and the disk space of queries and writes, and the memory of queries.
 #pragma once
 
 #include "synod/actors/role/machine/machine_attempt.hpp"
 #include "synod/apps/sqlite/connection.hpp"
 #include "synod/apps/sqlite/file_system.hpp"
+#include "synod/apps/sqlite/growth_watch.hpp"
 #include "synod/apps/sqlite/space_watch.hpp"
 
 namespace synod::sqlite {
@@ -33,12 +34,13 @@ protected:
 
 /// Only a read can be interrupted without losing the open transaction. A sort that fills
 /// the disk would lose that transaction too, and the client would then stop one node after another. So such a query is
-/// interrupted when it has used a third of the free space.
+/// interrupted when it has used a third of the free space. The same holds for memory, where `memory_budget` has the limit.
 class query_limit final : public statement_limit {
 public:
   /// `in`, its `files` and `attempt` must outlive this object. `attempt` may be null. `waited` counts towards `max_time`.
+  /// `memory_bytes` is the memory of the replica, or 0 if it is unknown.
   query_limit(const connection& in, const file_system& files, milliseconds max_time, milliseconds waited = {},
-              machine_attempt* attempt = nullptr);
+              machine_attempt* attempt = nullptr, uint64_t memory_bytes = 0);
 
   bool is_reached() override;
   /// `count(*)` never calls the progress handler.
@@ -58,6 +60,7 @@ private:
   machine_attempt* attempt_;
   clock::time_point started_ = clock::now();
   space_watch space_;
+  growth_watch growth_;
 };
 
 /// Reports exceeded limits to the replica, and interrupts statements when the replica asks for it. No count of SQLite's steps or

@@ -1,5 +1,6 @@
 #include "synod/apps/sqlite/statements.hpp"
 
+#include "synod/actors/role/memory_budget.hpp"
 #include "synod/apps/sqlite/dump_text.hpp"
 #include "synod/apps/sqlite/statistics.hpp"
 #include "synod/apps/sqlite/tables.hpp"
@@ -20,9 +21,16 @@ size_t bytes_of(row_view row) {
   return bytes;
 }
 
+/// Estimates the memory of a row on its way to a client: as a C++ value, in a `reply_value`, in a message, and in the output.
+size_t memory_for(row_view row) {
+  constexpr size_t copies = 5, bytes_of_column = 300, bytes_of_row = 200;
+  return copies * bytes_of(row) + row.size() * bytes_of_column + bytes_of_row;
+}
+
+/// `memory_bytes` must be 0 for a write, because it differs between replicas.
 void pass_rows(statement& running, const rules::findings& found, const search_guard& searches,
-               const statements::row_handler& on_row) {
-  size_t bytes = 0;
+               const statements::row_handler& on_row, uint64_t memory_bytes) {
+  size_t bytes = 0, needed_bytes = 0;
   while (auto row = running.next()) {
     if (auto why = searches.refusal(); !why.empty())
       throw refusal_error(why);
@@ -30,6 +38,8 @@ void pass_rows(statement& running, const rules::findings& found, const search_gu
       continue;
     if (bytes += bytes_of(*row); bytes > statements::max_result_bytes)
       throw sql_error{"the result is larger than 64 MiB; read it in parts", SQLITE_TOOBIG};
+    if (memory_bytes > 0 && (needed_bytes += memory_for(*row)) > memory_budget::query_bytes(memory_bytes))
+      throw sql_error{"the result is too large for the memory of this node; read it in parts", SQLITE_TOOBIG};
     if (!on_row(*row))
       return;
   }
@@ -257,7 +267,7 @@ void statements::run_compiled(statement& compiled, call& with) {
 void statements::run_to_end(statement& compiled, const call& with, std::optional<recursion_budget>& budget) const {
   std::exception_ptr thrown;
   try {
-    pass_rows(compiled, with.found, rules_.searches, with.on_row);
+    pass_rows(compiled, with.found, rules_.searches, with.on_row, with.may_write ? 0 : memory_bytes_);
   } catch (const native_error&) {
     throw;
   } catch (...) {

@@ -29,6 +29,8 @@ public:
 
   /// Adds the user's functions up to this version of the state machine, and switches to this version of Synod's rules.
   void use_version(uint16_t version, uint16_t rules_version = 1);
+  /// Sets the memory of the replica, which limits the rows of a query. 0 means unknown.
+  void use_memory(uint64_t bytes) { memory_bytes_ = bytes; }
   void allow_recursion(uint64_t steps) { max_steps_ = steps; }
   /// The simulator keeps the budget under all rules, because no virtual time passes within a statement.
   bool has_recursion_budget() const { return rules_version_ < 2 || simulator_hooks::is_simulating; }
@@ -88,6 +90,7 @@ private:
   bool varies_order_;
   uint16_t version_ = 0;
   uint16_t rules_version_ = 1;
+  uint64_t memory_bytes_ = 0;
   checked_printf printf_{connection_};
   std::optional<json_aggregates> json_aggregates_; // from rules 3 on
 
