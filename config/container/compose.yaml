@@ -10,6 +10,7 @@ x-node: &node
   <<: *container
   depends_on: {setup: {condition: service_completed_successfully}, pages: {condition: service_started}}
   environment: {RUNTIME_DIRECTORY: /run/synod}
+  mem_limit: ${SYNOD_NODE_MEMORY:-2g} # Otherwise each node would count on the memory of the whole host.
   restart: unless-stopped
   stop_grace_period: 15s
   networks: {default: {aliases: [synod]}}

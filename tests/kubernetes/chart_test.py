@@ -286,7 +286,9 @@ def test_gateways_and_read_replicas_serve_with_tls_and_are_monitored(space):
 
 
 def test_a_client_that_writes_for_ever_gets_oom_and_the_nodes_stay_below_their_limit(space):
-    shell("helm install synod config/helm --wait --set config.allow-plain-traffic=true")
+    # These pods have no cgroups, so they get the limits that follow from 2 GiB.
+    limits = "config.state-machine.store-limit=768MiB,config.state-machine.script-memory=128MiB"
+    shell("helm install synod config/helm --wait --set config.allow-plain-traffic=true," + limits)
     client = redis.Redis(space.host("synod-0.synod-nodes"), password=space.password)
     with pytest.raises(redis.ResponseError, match="maxmemory"):
         for count in itertools.count():
