@@ -82,7 +82,7 @@ def test_each_command_needs_its_right(cluster):
         ("SENTINEL", "MASTERS"): "",
         ("ROLE",): "",
         ("CONFIG", "GET", "*"): "admin",
-        ("CONFIG", "SET", "maxmemory", "4gb"): "admin",
+        ("CONFIG", "SET", "maxmemory", "100mb"): "admin",
         ("SLOWLOG", "GET"): "admin",
     }
     for user, has in RIGHTS.items():

@@ -26,7 +26,8 @@ def replies(client, *lines):
 def test_a_node_warns_refuses_and_reports_but_stays_ready(set_limit, serving):
     set_limit(500)
     layout = {"a": EVERY_ROLE, "g": ["gateway"], "w": ["acceptor"]}
-    cluster = serving(Cluster(layout, LONG_TIMEOUT + '[state-machine]\nscript-memory = "64MiB"\n', has_http=True))
+    options = LONG_TIMEOUT + '[state-machine]\nscript-memory = "64MiB"\nstore-limit = "4GiB"\n'
+    cluster = serving(Cluster(layout, options, has_http=True))
     assert cluster.logged("a", "maxmemory is 4096 MiB, but the memory limit of 500 MiB allows only 250 MiB") == 1
     assert [cluster.logged(name, "the kernel may kill") for name in "agw"] == [1, 0, 0]
 
@@ -78,5 +79,5 @@ def test_the_replicas_of_one_process_share_its_limit(set_limit):
     )
     assert "may kill" not in "".join(itertools.takewhile(lambda line: "Ctrl-C" not in line, dev.stdout))
     client = Client(port)
-    assert client.retry("CONFIG", "GET", "maxmemory")[1] == b"%d" % (33 << 20)
+    assert client.retry("CONFIG", "GET", "maxmemory")[1] == b"%d" % (25 << 20)
     assert "%s %d" % (REFUSAL, 50 << 20) in replies(client, "CONFIG SET maxmemory 51mb")[0]

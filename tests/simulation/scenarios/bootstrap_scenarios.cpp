@@ -305,6 +305,64 @@ void volume_returns(scripted_cluster& cluster) {
   cluster.expect(b, "GET key", "value");
 }
 
+// -- memory --------------------------------------------------------------------------
+
+void set_memory(scripted_cluster& cluster, node at, uint64_t mebibytes) {
+  auto file = std::make_shared<synod::cluster>(*cluster.host(at).file());
+  file->memory_bytes = mebibytes << 20;
+  cluster.host(at).assign(file, cluster.host(at).node_name());
+}
+
+void expect_max_memory(scripted_cluster& cluster, node at, uint64_t mebibytes) {
+  auto info = cluster.reply_to(cluster.send(at, "INFO memory"));
+  cluster.check(info.contains(fmt::format("maxmemory:{}", mebibytes << 20)), fmt::format("maxmemory is {} MiB", mebibytes));
+}
+
+void limits_fit_smallest_replica(scripted_cluster& cluster) {
+  cluster.allow_different_states(); // The reference has the limits of the cluster file.
+  for (auto [at, mebibytes] : {std::pair{a, 8192u}, {b, 512u}, {c, 2048u}, {d, 64u}}) // d is a witness.
+    set_memory(cluster, at, mebibytes);
+  restart(cluster, {a, b, c, d});
+  await_roles(cluster, {a, b, c, d});
+  cluster.expect(a, "SET key value", "OK");
+  set_memory(cluster, c, 256);
+  restart(cluster, {c});
+  cluster.wait(3s);
+  for (auto at : {a, b, c})
+    expect_max_memory(cluster, at, 128);
+}
+
+void restore_fits_limits(scripted_cluster& cluster) {
+  cluster.expect(a, "SET key value", "OK");
+  auto restored = cluster.restore({cluster.host(a).disk().copy(), cluster.host(b).disk().copy()}, false);
+  auto fresh = cluster.start(restored);
+  cluster.kill(fresh);
+  cluster.host(fresh).disk().put_back(restored.created);
+  for (auto mebibytes : {512u, 256u}) { // Only the first start counts.
+    set_memory(cluster, fresh, mebibytes);
+    restart(cluster, {fresh});
+    cluster.expect(fresh, "SET key restored", "OK");
+    expect_max_memory(cluster, fresh, 128);
+  }
+}
+
+void small_joiner_waits(scripted_cluster& cluster) {
+  for (auto at : {a, b}) {
+    set_memory(cluster, at, 2);
+    restart(cluster, {at});
+  }
+  cluster.wait(3s);
+  cluster.expect(a, "SETRANGE large 1100000 x", "1100001");
+  cluster.wait(2s);
+  set_memory(cluster, c, 1);
+  wipe(cluster, {c});
+  expect_waiting(cluster, {c});
+  expect_problem(cluster, c, "restart it with more memory");
+  set_memory(cluster, c, 2); // This is too little too, but the members have no more.
+  restart(cluster, {c});
+  cluster.wait_until("the node is a member again", 10s, [&] { return cluster.host(c).has_roles() && is_member(cluster, c); });
+}
+
 constexpr scenario all[] = {
   {"bootstrap-needs-all-nodes",
    "a new cluster waits for all its nodes, and for equal cluster files",
@@ -338,6 +396,13 @@ constexpr scenario all[] = {
    "such a node does not wait for a snapshot of the successor that it has displaced",
    volume_returns,
    {.full_nodes = 2, .witnesses = 1}},
+  {"limits-fit-smallest-replica",
+   "all replicas get the default limits of the smallest one, and keep them",
+   limits_fit_smallest_replica,
+   {.witnesses = 1, .is_running = false}},
+  {"restore-fits-limits", "a restored node adapts the default limits to its memory, but only at its first start",
+   restore_fits_limits},
+  {"small-joiner-waits", "a replica that cannot hold the data joins only if the members have no more memory", small_joiner_waits},
 };
 
 } // namespace bootstrap_stories

@@ -38,6 +38,24 @@ TEST_CASE_FIXTURE(fixture, "the memory limit is the lowest of the host and all l
   CHECK(subject.lowest() == 7000);
 }
 
+TEST_CASE_FIXTURE(fixture, "the replicas of a host share its memory, and those of a process share its cgroup") {
+  cluster config;
+  for (auto* host : {"127.0.0.1", "localhost", "elsewhere"})
+    config.nodes.push_back({host, 0, {host, 1}, {}, {"replica"}});
+  auto part_of = [&](const node_description* self) { return memory_limits{root.path()}.part_of(config, self); };
+  CHECK(part_of(nullptr) == 0);
+  put("proc/meminfo", "MemTotal: 12 kB");
+  CHECK(part_of(&config.nodes[0]) == 6 << 10);
+  CHECK(part_of(&config.nodes[2]) == 12 << 10);
+  put("proc/self/cgroup", "0::/");
+  put("sys/fs/cgroup/memory.max", "6000");
+  CHECK(part_of(&config.nodes[0]) == 6000);
+  CHECK(part_of(nullptr) == 2000);
+  config.group = 0;
+  config.group_count = 4;
+  CHECK(part_of(&config.nodes[2]) == 3 << 10);
+}
+
 TEST_CASE_FIXTURE(fixture, "the memory limit of a cgroup namespace applies only to the processes in its cgroup") {
   put("sys/fs/cgroup/memory.max", "5000");
   put("proc/self/cgroup", "0::/");

@@ -46,6 +46,32 @@ TEST_CASE_FIXTURE(fixture, "snapshots have the limit") {
   CHECK(other.subject.bounds().store_bytes == 77);
 }
 
+TEST_CASE("a restore adapts the limits that have their defaults, also after an earlier restore") {
+  constexpr size_t mebibyte = 1u << 20;
+  test::collections_fixture first, second;
+  first.context.version = redis::machine::hardened_version;
+  first.at(1000);
+  first.subject.fit_into(512 * mebibyte);
+  CHECK(first.subject.bounds().store_bytes == 4096 * mebibyte);
+  first.context.version = redis::machine::safe_defaults_version;
+  first.at(1000);
+  first.subject.fit_into(512 * mebibyte);
+  CHECK(first.subject.bounds().store_bytes == 128 * mebibyte);
+  first.run({"config|set", "synod-script-memory", "20mb"});
+
+  size_t expected = 768 * mebibyte;
+  SUBCASE("with a default cluster file") {}
+  SUBCASE("with a limit in the new cluster file") {
+    expected = 100 * mebibyte;
+    second.subject = redis::machine{{.store_bytes = expected}, 1};
+  }
+  REQUIRE_FALSE(second.restore(first.chunks_of(first.subject)));
+  second.at(1000);
+  second.subject.fit_into(2048 * mebibyte);
+  CHECK(second.subject.bounds().store_bytes == expected);
+  CHECK(second.subject.bounds().script_bytes == 20 * mebibyte);
+}
+
 TEST_CASE_FIXTURE(fixture, "proto-max-bulk-len replaces value-limit, and snapshots have it") {
   const std::vector<std::string> large{"set", "key", std::string(2000, 'x')};
   at(1);
