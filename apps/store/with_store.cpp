@@ -15,11 +15,10 @@ state_machine_definition store_definition() {
           {{"value-limit", kind::bytes, "8MiB", "maximum size of a value, until CONFIG SET proto-max-bulk-len changes it", 1024,
             redis::store_limits::max_bulk_bytes},
            {"store-limit", kind::bytes, "4GiB",
-            "initial value of maxmemory, the maximum size of all keys and values; CONFIG SET changes it", 1 << 20, INT64_MAX,
-            true, memory_budget::store_bytes},
-           {"script-memory", kind::bytes, "512MiB",
-            "initial value of synod-script-memory; a script or transaction needs up to twice as much", 1 << 20,
-            redis::store_limits::max_script_bytes, true, memory_budget::script_bytes},
+            "initial value of maxmemory, the maximum size of all keys and values; the default follows from the memory", 1 << 20,
+            INT64_MAX, true, memory_budget::store_bytes},
+           {"script-memory", kind::bytes, "512MiB", "initial value of synod-script-memory; the default falls with the memory",
+            1 << 20, redis::store_limits::max_script_bytes, true, memory_budget::script_bytes},
            // Lets a restore recognize the defaults of the previous two.
            {"bootstrap-memory", kind::bytes, "0", "", 0, int64_t{1} << 47, true, [](uint64_t bytes) { return bytes; }}},
           [](const option_values& options, uint64_t seed) {

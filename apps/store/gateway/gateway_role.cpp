@@ -139,7 +139,7 @@ role_definition gateway_role() {
      {"outstanding-limit", kind::bytes, "32MiB", "maximum size of the commands in flight; further commands wait", 1 << 20},
      {"unread-limit", kind::bytes, "512MiB",
       "maximum size of all unread replies, unfinished commands and queued transactions; above it, the client with the most is "
-      "disconnected",
+      "disconnected; the default falls with the memory",
       64 << 20, INT64_MAX, false, memory_budget::unread_bytes},
      {"unread-timeout", kind::duration, "60s",
       "a client that is paused because of unread replies is disconnected when it reads nothing for this time", 100},
