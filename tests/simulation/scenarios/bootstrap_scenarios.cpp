@@ -358,7 +358,7 @@ void small_joiner_waits(scripted_cluster& cluster) {
   wipe(cluster, {c});
   expect_waiting(cluster, {c});
   expect_problem(cluster, c, "restart it with more memory");
-  set_memory(cluster, c, 2); // This is too little too, but the members have no more.
+  set_memory(cluster, c, 2); // This is too little too, but the members are just as small.
   restart(cluster, {c});
   cluster.wait_until("the node is a member again", 10s, [&] { return cluster.host(c).has_roles() && is_member(cluster, c); });
 }
@@ -402,7 +402,7 @@ constexpr scenario all[] = {
    {.witnesses = 1, .is_running = false}},
   {"restore-fits-limits", "a restored node adapts the default limits to its memory, but only at its first start",
    restore_fits_limits},
-  {"small-joiner-waits", "a replica that cannot hold the data joins only if the members have no more memory", small_joiner_waits},
+  {"small-joiner-waits", "a replica that cannot hold the data joins only if the members are just as small", small_joiner_waits},
 };
 
 } // namespace bootstrap_stories
