@@ -156,7 +156,7 @@ def test_status_reports_credentials_that_differ_or_fail_to_load():
     with SecureCluster(nodes="ab", secret="1st0123456789abcdef\n") as cluster:
         wait_until(lambda: not cluster.problems(), "a healthy cluster")
         write_private(cluster.path("users"), "default raed 00\n")
-        wait_for_problem(cluster, "reload-failed", "users:1: expected")
+        wait_for_problem(cluster, "reload-failed", "users:1: has no hash")
         cluster.set_users(RIGHTS)
         wait_until(lambda: not cluster.problems(), "the corrected file ends the problem")
         shutil.copy(cluster.path("secret"), cluster.path("own.secret"))

@@ -200,6 +200,12 @@ TEST_CASE_FIXTURE(leader_fixture, "Leading carries the median of the cluster's w
   };
   auto near = [](int64_t a, int64_t b) { return std::abs(a - b) < 1000; };
   auto before = outside->wall_clock_ms;
+  for (node_id acceptor : {1, 2}) {
+    builder<schema::HeartbeatReply> reply;
+    reply->setAcceptor(acceptor);
+    reply->setWallClock(before);
+    acceptors[acceptor].send(subject, reply.finish());
+  }
   CHECK(near(reported(), before));
   outside->wall_clock_ms += 3'600'000; // The local clock jumps.
   CHECK(near(reported(), before));
