@@ -1,5 +1,6 @@
 """A client gives up after 1 s, and writes a newer value through another node. The scenarios timeout-during-* have all lengths."""
 
+import os
 import pathlib
 import signal
 import socket
@@ -21,6 +22,11 @@ def connected(cluster, name):
     return client
 
 
+def freeze(cluster, name):
+    cluster.signal(name, signal.SIGSTOP)
+    os.waitpid(cluster.processes[name].pid, os.WUNTRACED)  # Until then, a thread may still read.
+
+
 @pytest.mark.main_use
 @pytest.mark.parametrize("victim", ["leader", "passive"])
 def test_no_command_follows_a_timeout_during_a_pause(cluster, victim):
@@ -28,7 +34,7 @@ def test_no_command_follows_a_timeout_during_a_pause(cluster, victim):
     others = [name for name in "abc" if name != leader]
     victim = leader if victim == "leader" else others.pop()
     impatient, other = connected(cluster, victim), connected(cluster, others[0])
-    cluster.signal(victim, signal.SIGSTOP)
+    freeze(cluster, victim)
     impatient.send(["SET", "key", "old"])
     time.sleep(1)
     impatient.close()
@@ -42,7 +48,7 @@ def test_no_command_follows_a_timeout_during_a_pause(cluster, victim):
 def test_a_sole_node_drops_what_a_client_has_abandoned_during_its_pause(serving):
     cluster = serving(Cluster({"a": EVERY_ROLE}))
     impatient, patient = connected(cluster, "a"), connected(cluster, "a")
-    cluster.signal("a", signal.SIGSTOP)
+    freeze(cluster, "a")
     impatient.send(["SET", "abandoned", 1])
     patient.send(["SET", "awaited", 1])
     time.sleep(1)
