@@ -16,7 +16,7 @@ def job(its_id):
 
 
 def enqueue(its_id, queue=Queue(connection=client)):
-    while len(queue) >= int(os.environ["BACKLOG"]):
+    while len(queue) >= int(os.environ["BACKLOG"]) // 5:  # RQ is slow, and each trial waits for its backlog.
         time.sleep(0.1)
     queue.enqueue("__main__.job", its_id, job_id=its_id, result_ttl=0)
 
