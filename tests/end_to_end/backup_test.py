@@ -242,7 +242,7 @@ def test_damaged_backups_unusable_directories_and_unknown_nodes_are_refused(clus
             'cluster = "test"\n[[node]]\nname = "a"\naddress = "127.0.0.1:%d"\nroles = ["acceptor", "leader", "replica"]\n'
             % free_ports(1)[0]
         )
-    refused("is reachable", "--config-file=" + elsewhere, "backup", os.path.join(scratch, "none"))
+    refused("no reachable node", "--config-file=" + elsewhere, "backup", os.path.join(scratch, "none"))
 
 
 def test_a_restored_node_and_its_old_cluster_refuse_each_other(cluster, path):
