@@ -18,10 +18,12 @@ def precedes(a, b):
     return a.end < b.call or (a.client == b.client and a.end < b.end < UNKNOWN)
 
 
-def check_queue(pushes, pops, moves, remaining, moved):
+def check_queue(pushes, pops, moves, remaining, moved, blocking_pops=()):
     """Checks a first-in, first-out queue. `moves` append to a second list. `remaining` and `moved` are the two final lists.
 
-    Returns the number of lost elements. Each needs its own pop without a result. A move never explains a loss."""
+    Returns the number of lost elements. Each needs its own pop without a result. A move never explains a loss.
+    `blocking_pops` are among `pops`. Each of them without a result may return one element, which later ones have then overtaken.
+    """
     push_of = {each.wrote: each for each in pushes}
     located = [each.saw for each in pops if each.saw] + moved + remaining
     for elements in (located, [each.saw for each in moves if each.saw]):
@@ -32,7 +34,9 @@ def check_queue(pushes, pops, moves, remaining, moved):
         check(not each.saw or each.saw in moved, "lost: %r is not in the destination of its move" % (each.saw,))
     answered = [each for each in pops + moves if each.saw is not None]
     removal_of = {each.saw: each for each in answered if each.saw}
-    check_order([push_of[element] for element in moved + remaining])
+    may_return = any(each.saw is None for each in blocking_pops)
+    returned = {b for a, b in itertools.combinations(moved + remaining, 2) if may_return and precedes(push_of[b], push_of[a])}
+    check_order([push_of[element] for element in moved + remaining if element not in returned])
     check_order([removal_of[element] for element in moved if element in removal_of])
 
     deadlines = {}  # by element: when a reply proved that it had left the queue
@@ -45,7 +49,9 @@ def check_queue(pushes, pops, moves, remaining, moved):
         remains = element in remaining
         for each in later:
             if remains or (removal and precedes(each, removal)):
-                raise Failure("skipped: %r was in the queue during (%s)" % (element, each))
+                check(may_return, "skipped: %r was in the queue during (%s)" % (element, each))
+                returned.add(element)
+    check_explained("skipped", returned, push_of, deadlines, blocking_pops)
 
     lost = {each.wrote for each in pushes if each.end != UNKNOWN}.difference(located)
     check_explained("lost", lost, push_of, deadlines, pops)

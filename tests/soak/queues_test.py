@@ -67,6 +67,16 @@ def test_a_pop_with_a_lost_result_explains_the_loss_of_an_earlier_element():
     assert queue("-? +a -! +b") == 2
 
 
+def test_each_blocking_pop_without_a_result_explains_one_returned_element():
+    pushes = [Operation(name, 2 * i, 2 * i + 1, name) for i, name in enumerate("abc")]
+    first, second, late = (Operation(call, call, UNKNOWN, None) for call in (6, 7, 20))
+    overtaking = Operation("worker", 10, 11, None, "c")
+    check_queue(pushes, [first, second, overtaking], [], ["b", "a"], [], [first, second])
+    for blocking in [], [first], [first, late]:
+        with pytest.raises(Failure, match="^skipped"):
+            check_queue(pushes, [first, second, late, overtaking], [], ["a", "b"], [], blocking)
+
+
 def test_random_histories_of_a_correct_queue_pass():
     rng = random.Random(1)
     for _ in range(2000):

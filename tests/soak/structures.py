@@ -70,6 +70,7 @@ class Queue:
     def __init__(self, window):
         self.keys = [window.key("q", 0), window.key("q", 1)]  # the queue, and the destination of moves
         self.pushes, self.pops, self.moves = [], [], []
+        self.blocking_pops = []
 
     def draw(self, kind, rng, name):
         if kind == "RPUSH":
@@ -80,14 +81,16 @@ class Queue:
 
         timeout = [rng.choice(BLOCK_MS) / 1000] if kind in ("BLPOP", "BLMOVE") else []
         if kind in ("LPOP", "BLPOP"):
-            return [[kind, self.keys[0], *timeout]], recorder(self.pops, result_of=element_of)
+            return [[kind, self.keys[0], *timeout]], recorder(
+                self.pops if kind == "LPOP" else self.blocking_pops, result_of=element_of
+            )
         return [[kind, *self.keys, "LEFT", "RIGHT", *timeout]], recorder(self.moves, result_of=element_of)
 
     def final_reads(self):
         return [["LRANGE", key, 0, -1] for key in self.keys]
 
     def check(self, remaining, moved):
-        lost = check_queue(self.pushes, self.pops, self.moves, remaining, moved)
+        lost = check_queue(self.pushes, self.pops + self.blocking_pops, self.moves, remaining, moved, self.blocking_pops)
         return {"queue elements": len(self.pushes), "lost by pops without a result": lost}
 
 
