@@ -20,7 +20,7 @@ surviving_commands::surviving_commands(const start& state)
   for (auto& [id, known] : state.sessions.all()) {
     sessions_[id] = {.next_cid = known.next_cid, .performed_below = known.next_cid, .used = known.used, .has_opening = true};
     if (known.is_fenced)
-      sessions_[id].accepts_until = session::ended;
+      sessions_[id].fenced_under = ballot{};
   }
 }
 
@@ -43,11 +43,11 @@ void surviving_commands::add(const surviving_slot& slot) {
       if (position / max_requests > slot.number)
         return; // Only the values of a diverged cluster together can have so many requests.
       if (request.isCommands())
-        add_commands(request.getCommands(), position, time, slot);
+        add_commands(request.getCommands(), position, *value, slot);
       if (request.isOpen())
         session_of(id).has_opening = true;
       if (request.isClose())
-        closings_[ballot_of(value->getBallot())].emplace(slot.number, request.getClose());
+        closings_[ballot_of(value->getBallot())].emplace(slot.number, closing{request.getClose(), request.getOnlyFences()});
       // An opening ends the session that it replaces. But if a deposed leader has proposed this slot, the replicas have
       // probably never performed it. They may then have acknowledged older commands of that session in later slots.
       if (auto replaced = request.isOpen() ? request.getOpen().getReplaces() : 0; replaced != 0) {
@@ -66,8 +66,13 @@ void surviving_commands::add(const surviving_slot& slot) {
 /// has reported the slot as decided.
 void surviving_commands::confirm_closings(schema::Pvalue::Reader later) {
   auto& pending = closings_[ballot_of(later.getBallot())];
-  for (; !pending.empty() && pending.begin()->first < later.getDecidedBelow(); pending.erase(pending.begin()))
-    session_of(pending.begin()->second).accepts_until = session::ended;
+  for (; !pending.empty() && pending.begin()->first < later.getDecidedBelow(); pending.erase(pending.begin())) {
+    auto [id, only_fences] = pending.begin()->second;
+    if (auto& known = session_of(id); !only_fences)
+      known.accepts_until = session::ended;
+    else if (!known.fenced_under)
+      known.fenced_under = ballot_of(later.getBallot());
+  }
 }
 
 void surviving_commands::expire(const surviving_slot& slot) {
@@ -89,9 +94,11 @@ void surviving_commands::expire(const surviving_slot& slot) {
       known.accepts_until = session::ended;
 }
 
-void surviving_commands::add_commands(schema::Commands::Reader commands, request_position position, int64_t time,
+void surviving_commands::add_commands(schema::Commands::Reader commands, request_position position, schema::Pvalue::Reader value,
                                       const surviving_slot& slot) {
   auto& to = session_of(commands.getSession());
+  auto time = bounded_time(value.getValue().getTime());
+  auto is_fenced = to.fenced_under && ballot_of(value.getBallot()) >= *to.fenced_under;
   if (auto lost = commands.getOperations().getLost(); lost != schema::Operations::Lost::NOTHING) {
     to.is_restored = true;
     if (lost == schema::Operations::Lost::SESSION)
@@ -115,7 +122,7 @@ void surviving_commands::add_commands(schema::Commands::Reader commands, request
       ++commands_;
     auto cid = commands.getFirstCid() + offset;
     mark_rare<"restore: skips a command of a session that had ended">(time > to.accepts_until);
-    if (time > to.accepts_until || cid >= to.end_cid)
+    if (time > to.accepts_until || is_fenced || cid >= to.end_cid)
       continue;
     if (all->what() == operation::kind::close)
       to.end_cid = cid + 1;

@@ -20,7 +20,9 @@ using request_position = uint64_t;
 /// - A missing opening and missing cids are gaps. The later commands of the session are selected.
 /// - Commands after the end of their session are skipped. A session has ended if the snapshot lacks it, if a surviving slot
 ///   closes or replaces it, or if it is idle for its lifetime in consecutive trusted slots. Other slots may have kept it alive.
-/// - A fence counts as a closing. The next session repeats the commands that it has skipped, so these are never selected.
+/// - Commands that a fence has skipped are left out, because the next session has repeated them. A fence does not count for
+/// values
+///   of lower ballots, which may belong to the other history of a diverged cluster.
 /// - Sessions of the two histories of a diverged cluster count as one session if their ids are equal.
 ///
 /// Memory: about 70 bytes per request.
@@ -80,13 +82,20 @@ private:
     int64_t accepts_until = open; // requests in batches with a later time are skipped
     bool has_opening = false;
     bool is_restored = false; // an earlier restore has written the session, and has reported its gaps
+    std::optional<ballot> fenced_under{};
     std::vector<run> runs{};
+  };
+
+  struct closing {
+    uint64_t session;
+    bool only_fences;
   };
 
   session& session_of(uint64_t id);
   void confirm_closings(schema::Pvalue::Reader later);
   void expire(const surviving_slot& slot);
-  void add_commands(schema::Commands::Reader commands, request_position position, int64_t time, const surviving_slot& slot);
+  void add_commands(schema::Commands::Reader commands, request_position position, schema::Pvalue::Reader value,
+                    const surviving_slot& slot);
   void select(uint64_t id, session& from, selection& to) const;
 
   std::map<uint64_t, session> sessions_;
@@ -99,7 +108,7 @@ private:
   int64_t expired_at_;
   bool follows_doubt_ = false;           // a slot was lost or not trusted since `log_time_` was last set
   std::optional<int64_t> doubt_until_{}; // the log time after the latest such slot
-  std::map<ballot, std::multimap<slot_number, uint64_t>> closings_; // the sessions of unconfirmed closings
+  std::map<ballot, std::multimap<slot_number, closing>> closings_; // the unconfirmed ones
 };
 
 } // namespace synod
