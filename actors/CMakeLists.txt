@@ -42,6 +42,7 @@ synod_headers(synod role/diagnostics check_invariant.hpp log_throttle.hpp loop_a
 synod_headers(synod role/flow backoff.hpp flow_control.hpp peers.hpp transfer_watch.hpp)
 synod_headers(synod role/hosting error_handlers.hpp own_process.hpp pinned.hpp step_observer.hpp worker.hpp)
 synod_headers(synod role/machine command_table.hpp key_groups.hpp machine_attempt.hpp machine_context.hpp machine_storage.hpp
-  machine_traits.hpp machine_wrapper.hpp reply.hpp snapshot_sink.hpp snapshot_source.hpp state_machine.hpp state_preview.hpp)
+  machine_traits.hpp machine_wrapper.hpp reply.hpp self_raising.hpp snapshot_sink.hpp snapshot_source.hpp state_machine.hpp
+  state_preview.hpp)
 synod_headers(synod role/running retry_gate.hpp)
 synod_headers(synod trees tree.hpp tree_builder.hpp tree_nodes.hpp)

@@ -378,9 +378,11 @@ void expect_no_election(scripted_cluster& cluster, const std::function<void()>& 
                   fmt::format("the master stays (it has moved {} times in {} elections)", moves, cluster.elections()));
     cluster.check(cluster.host(at).inspect().find<gateway>()->dropped_connections() == 0, "no client is disconnected");
   }
-  // The gateway-only node may move to a faster replica, which replaces its session without a loss.
+  // The gateway-only node may move to a faster replica, which replaces its session without a loss. So does the fence after an
+  // election.
   auto open = sessions_at(cluster, a);
-  cluster.check(std::ranges::count_if(sessions, [&](auto id) { return open.contains(id); }) >= 3, "the sessions stay open");
+  cluster.check(cluster.elections() > 0 || std::ranges::count_if(sessions, [&](auto id) { return open.contains(id); }) >= 3,
+                "the sessions stay open");
   for (auto id : sessions)
     cluster.check(!cluster.context.checks->expected().history_of(id).was_silent, "no session counts as silent");
 }

@@ -32,7 +32,7 @@ request connect(scripted_cluster& cluster, node to) {
   return client;
 }
 
-/// One client gives up after 1 s, and writes a newer value. A second one waits for its reply, and a third one is idle.
+/// The first client gives up after 1 s, and writes a newer value. The second waits for its reply, and the third is idle.
 void play(scripted_cluster& cluster, const trial& one) {
   auto key = fmt::format("key{}", cluster.now().count());
   auto impatient = connect(cluster, one.gateway), patient = connect(cluster, one.gateway), idle = connect(cluster, one.gateway);
@@ -169,7 +169,7 @@ void link_keeps_stalling(scripted_cluster& cluster) {
 }
 
 constexpr scenario all_late_command_scenarios[] = {
-  {"timeout-during-pause", "no command follows a timeout of 1 s during a pause of its node, and a short pause disconnects nobody",
+  {"timeout-during-pause", "no command follows a timeout of 1 s during a pause of its node, and a short one keeps all clients",
    outages_of_a_node<pause_of>},
   {"timeout-during-cut", "the same holds for a node that loses its peers", outages_of_a_node<loss_of_peers>},
   {"timeout-at-remote-replica",

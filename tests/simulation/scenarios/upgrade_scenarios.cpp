@@ -235,9 +235,13 @@ private:
   uint16_t newest_ = is_earlier ? hardened_version : safe_defaults_version;
 };
 
-void set_clocks(scripted_cluster& cluster, std::chrono::hours ahead) {
-  for (auto at : {a, b, c})
-    cluster.host(at).clocks.set_wall_clock(ahead / 1us, 0);
+/// Restarts a node with a clock that is behind, so that the start seems to lie in the past.
+void restart_in_the_past(scripted_cluster& cluster, node at, std::chrono::hours ago) {
+  cluster.terminate(at);
+  cluster.host(at).clocks.set_wall_clock(-ago / 1us, 0);
+  cluster.start(at);
+  cluster.wait(1s);
+  cluster.host(at).clocks.set_wall_clock(0, 0);
   cluster.wait(3s);
 }
 
@@ -246,36 +250,34 @@ uint16_t machine_version(scripted_cluster& cluster) {
 }
 
 void version_rises_after_a_day(scripted_cluster& cluster) {
-  auto restart = [&](node at, bool is_earlier) {
-    store_of_release::is_earlier = is_earlier;
-    cluster.terminate(at);
-    cluster.start(at);
-    cluster.wait(2s);
-  };
-  auto expect_no_raise = [&](std::chrono::hours ahead, const std::string& why) {
-    set_clocks(cluster, ahead);
+  auto expect_no_raise = [&](const std::string& why) {
     cluster.check(machine_version(cluster) == redis::machine::hardened_version, "the version stays, because " + why);
   };
-  restart(a, false);
-  restart(b, false);
-  expect_no_raise(25h, "node c has the earlier release");
-  restart(c, false);
-  expect_no_raise(48h, "node c has run the release for 23 hours");
-  restart(c, true);
-  restart(c, false);
-  expect_no_raise(50h, "node c has gone back meanwhile");
+  store_of_release::is_earlier = false;
+  for (auto at : {a, b})
+    restart_in_the_past(cluster, at, 25h);
+  expect_no_raise("node c has the earlier release");
+  restart_in_the_past(cluster, c, 23h);
+  expect_no_raise("node c has run the release for 23 hours");
   cluster.terminate(b);
-  cluster.wait(2s);
-  expect_no_raise(73h, "node b may go back");
+  restart_in_the_past(cluster, c, 25h);
+  expect_no_raise("node b may go back");
+  for (auto is_earlier : {true, false}) {
+    store_of_release::is_earlier = is_earlier;
+    restart_in_the_past(cluster, c, 0h);
+  }
   cluster.start(b);
   cluster.wait(3s);
+  expect_no_raise("node c has gone back meanwhile");
+  restart_in_the_past(cluster, c, 25h);
   cluster.check(machine_version(cluster) == redis::machine::safe_defaults_version, "the version rises");
   expect_everywhere(cluster, "SET raised yes", "OK");
 }
 
 void own_version_waits_for_operator(scripted_cluster& cluster) {
   install(cluster, later, {a, b, c});
-  set_clocks(cluster, 25h);
+  for (auto at : {a, b, c})
+    restart_in_the_past(cluster, at, 25h);
   expect_everywhere(cluster, "ORDER 1", refusal);
 }
 
