@@ -154,6 +154,7 @@ void replica::on_request(const request& request) {
     on_configuration(request);
     return advance();
   }
+  fence_after_pause();
   auto now = clock().now();
   auto added =
     request_service_.add(request, current_sender(), {request->isOpen() && redirects_clients(now), next_cids_known()}, now);
@@ -308,7 +309,15 @@ bool replica::forward(const request& request) {
 // A request that another replica has forwarded. That replica sends reminders until it is performed, so it may be dropped here.
 void replica::on_forward(const request& request, uint64_t ack_offset) {
   note_ack_offset(ack_offset);
+  fence_after_pause();
   propose_forwarded(request);
+}
+
+/// A pause causes no election if the leaders' timeouts have grown. Requests have then waited in the sockets of this node.
+void replica::fence_after_pause() {
+  auto now = environment_->boot_clock();
+  if (now - std::exchange(ran_at_, now) >= timing::max_command_wait && proposes())
+    request_service_.fence_all(clock().now());
 }
 
 void replica::propose_forwarded(const request& request) {

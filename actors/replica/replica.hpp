@@ -149,6 +149,7 @@ private:
   void send_proposals(const std::vector<message<schema::Pvalue>>& pvalues);
   bool forward(const request& request);
   void on_forward(const request& request, uint64_t ack_offset);
+  void fence_after_pause();
   void propose_forwarded(const request& request);
   void on_configuration(const request& request);
   template <class Schema>
@@ -298,6 +299,7 @@ private:
   lasting_facts lasting_;
   performed_history history_;
   latency_histogram perform_times_;
+  std::chrono::nanoseconds ran_at_ = environment_->boot_clock();
   time_point batch_started_{};
   time_point::duration longest_batch_{0};
   replica_condition condition_{options_.times.max_lag()};

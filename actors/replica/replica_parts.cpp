@@ -563,6 +563,7 @@ void replica::begin_turn() {
 void replica::on_tick() {
   delayed_send(this, tick_interval, tick_atom_v);
   auto now = clock().now();
+  fence_after_pause();
   failure_log_.flush(now);
   warning_log_.flush(now);
   snapshots_.on_tick();

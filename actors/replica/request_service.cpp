@@ -169,8 +169,7 @@ void request_service::evict(node_id gateway, time_point now) {
 std::vector<request_service::request> request_service::end_round(schema::ProbeRound::Reader round, bool proposes,
                                                                  time_point now) {
   auto silent = silent_.end_round(round, execution_.sessions());
-  auto to_fence =
-    has_fences() && round.getCountsSilence() ? silent_.to_fence(execution_.sessions(), !proposes) : std::vector<uint64_t>{};
+  auto to_fence = has_fences() ? silent_.to_fence(execution_.sessions(), !proposes) : std::vector<uint64_t>{};
   mark_rare<"replica: closes a silent session">(proposes && !silent.empty());
   std::vector<request> to_forward;
   if (proposes) {

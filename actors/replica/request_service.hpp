@@ -56,7 +56,7 @@ public:
   /// Counts a round of probes. If this replica `proposes`, puts the closings and fences of silent sessions at the front of the
   /// queue. Otherwise returns the fences for its own silent gateways, which the caller forwards.
   std::vector<request> end_round(schema::ProbeRound::Reader round, bool proposes, time_point now);
-  /// Puts fences for all gateways at the front of the queue. Call it when this replica starts to propose after an outage, because
+  /// Puts fences for all gateways at the front of the queue. Call it when this replica proposes after an outage, because
   /// the waiting commands of the gateways then arrive in any order.
   void fence_all(time_point now);
 

@@ -28,13 +28,14 @@ std::vector<uint64_t> silent_sessions::end_round(schema::ProbeRound::Reader roun
   for (auto& [node, report] : gateways_) // A gateway may learn late that its session is open.
     if (auto opened = sessions.opened_by(report.number))
       owners_[*opened] = node;
+  for (auto& [node, report] : gateways_) // A leader that is cut off may stay the leader, so it needs fences too.
+    report.relay_rounds = lists_node(round.getActiveNodes(), report.relay) ? 1 : report.relay_rounds + 1;
   if (!round.getCountsSilence())
     return {};
   std::set<uint64_t> in_use;
   for (auto& [node, report] : gateways_) {
     if (lists_node(round.getActiveNodes(), node))
       report.silent_rounds = 0;
-    report.relay_rounds = lists_node(round.getActiveNodes(), report.relay) ? 1 : report.relay_rounds + 1;
     if (report.silent_rounds++ == 0)
       in_use.insert({report.session, sessions.opened_by(report.number).value_or(0)});
   }

@@ -129,6 +129,21 @@ void slow_election(scripted_cluster& cluster) {
   }
 }
 
+// The election timeout is longer than the outage, so both commands wait for the same leader. The newer one arrives first.
+void leader_stays(scripted_cluster& cluster) {
+  auto [leader, passive, other] = cluster.nodes();
+  auto older_link = cut_between(cluster, passive, {leader});
+  for (const auto& fault : {pause_of(cluster, leader), cut_between(cluster, leader, {other})}) {
+    auto with_late_link = [&](bool on) {
+      fault(on);
+      cluster.wait(on ? 0ms : 20ms);
+      older_link(on);
+    };
+    play(cluster, {passive, other, with_late_link, 1200ms, false});
+  }
+  cluster.check(cluster.elections() == 0, "the leader stays");
+}
+
 void clients_send_and_close(scripted_cluster& cluster) {
   auto count = 0;
   auto send_everywhere = [&] {
@@ -177,6 +192,10 @@ constexpr scenario all_late_command_scenarios[] = {
    outages_before_a_remote_replica,
    {.gateways = 1}},
   {"timeout-during-election", "the same holds for a healthy node during an election of more than 1 s", slow_election},
+  {"timeout-without-election",
+   "the same holds during an outage of a leader that is not replaced",
+   leader_stays,
+   {.options = "[leader]\nmin-timeout = \"2s\""}},
   {"clients-send-and-close", "without an outage, the commands of a client that closes at once are performed",
    clients_send_and_close},
   {"link-keeps-stalling", "a fence makes a gateway repeat a large value only once", link_keeps_stalling},
