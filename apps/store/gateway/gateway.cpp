@@ -146,6 +146,7 @@ void gateway::on_bytes(uint64_t id, std::string_view bytes) {
   if (outages_.is_input_late() && clients_.contains(id) && sockets_->has_ended(id)) {
     mark_rare<"gateway: drops the input of a client that has closed during a pause">();
     events_.ignored("input", "its client has closed during a pause of this node", {{"client", id}});
+    outages_.note_late_input();
     return clients_.disconnect(id);
   }
   clients_.receive(id, bytes);

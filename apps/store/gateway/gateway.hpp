@@ -223,7 +223,7 @@ private:
   /// waited since an earlier time of the boot clock.
   std::optional<std::chrono::nanoseconds> sessionless_since_;
   std::chrono::nanoseconds previous_tick_{}; // likewise by the boot clock
-  outage_watch outages_;
+  outage_watch outages_{environment_->boot_clock()};
 
   replica_selector replicas_{options_.node};
   time_point chosen_{};         // when the current replica was chosen

@@ -18,18 +18,25 @@ class outage_watch {
 public:
   using duration = std::chrono::nanoseconds;
 
-  /// The gateway reads all input that has waited for the end of a pause within this time.
+  /// The gateway reads the next input that has waited for the end of a pause within this time.
   static constexpr std::chrono::milliseconds time_to_read{100};
   /// The gateway learns of a fence, and opens its next session, within this time after an outage.
   static constexpr std::chrono::seconds time_to_recover{1};
 
+  explicit outage_watch(duration now) : now_{now} {}
+
   /// Call it in each tick, and before the other functions.
   void note_running(duration now) {
-    auto pause = now - std::exchange(now_, now).value_or(now);
+    auto pause = now - std::exchange(now_, now);
     if (pause >= timing::fence_silence) // The wait for the next session adds to this pause.
       delayed_at_ = now;
     if (pause >= timing::max_command_wait)
-      resumed_at_ = now;
+      late_input_at_ = resumed_at_ = now;
+  }
+  /// Call it after dropping input. Thousands of connections may wait in the kernel, and accepting them takes time.
+  void note_late_input() {
+    if (now_ - resumed_at_ < time_to_recover)
+      late_input_at_ = now_;
   }
   /// `longest` is the age of the oldest command without a reply.
   void note_wait(duration longest) {
@@ -38,14 +45,15 @@ public:
   }
 
   /// Returns whether input that is read now may have waited in its socket for longer than its client.
-  bool is_input_late() const { return resumed_at_ && *now_ - *resumed_at_ < time_to_read; }
+  bool is_input_late() const { return late_input_at_ && now_ - *late_input_at_ < time_to_read; }
   /// Returns whether the same holds for commands that the gateway has read.
-  bool are_commands_late() const { return delayed_at_ && *now_ - *delayed_at_ < time_to_recover; }
+  bool are_commands_late() const { return delayed_at_ && now_ - *delayed_at_ < time_to_recover; }
 
 private:
-  std::optional<duration> now_;
+  duration now_;
   std::optional<duration> delayed_at_;
-  std::optional<duration> resumed_at_;
+  std::optional<duration> late_input_at_;
+  duration resumed_at_{0};
 };
 
 } // namespace synod
