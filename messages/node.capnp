@@ -176,7 +176,7 @@ struct ReleaseStart {
   rules @0 :UInt16;          # as in RaiseReport
   machineVersion @1 :UInt16;
   incarnation @2 :UInt32;    # of the latest start of this release; a gap shows that another release has run
-  time @3 :Int64;            # of its first start, in milliseconds since 1970
+  time @3 :Int64;            # for how many milliseconds the node has run this release; up to an hour behind
   risk @4 :Text;             # as in RaiseReport
 }
 

@@ -106,8 +106,10 @@ void node_health::start() {
 void node_health::stop(bool is_clean) {
   probes_.clear();
   in_process_.clear();
-  if (is_clean)
-    store_crashes(crashes_.after_clean_stop());
+  if (!is_clean)
+    return;
+  store_crashes(crashes_.after_clean_stop());
+  store_release_start();
 }
 
 /// A failure is ignored, because the node must run on a full disk, and the count protects no data.
@@ -131,6 +133,8 @@ void node_health::on_probe_timer() {
     active.insert(other);
   if (crashes_.on_uptime(uptime()))
     store_crashes(crashes_.after_crash());
+  if (raise_.take_hour(options_.host->wall_clock_ms()))
+    store_release_start();
   auto judged = probes_.end_round(members_.known().all().latest(), active, now, weaknesses(),
                                   [&](auto health) { raise_.report(health.initRaise(), options_.host->wall_clock_ms(), now); });
   links_.send_to_peers(judged);
@@ -169,7 +173,8 @@ void node_health::lead_if_preferred(schema::Health::Reader judged) {
 
 /// A failure is ignored, because the node must run on a full disk. Its next start then begins the day again.
 void node_health::store_release_start() {
-  options_.files->submit(disk::lane::background, raise_.start().store(*options_.files, options_.directory), {});
+  options_.files->submit(disk::lane::background,
+                         raise_.start().store(*options_.files, options_.directory, options_.host->wall_clock_ms()), {});
 }
 
 automatic_raise::outlook node_health::raise_outlook(const change_context& node) const {
@@ -204,7 +209,7 @@ void node_health::describe_raise(const change_context& node, schema::NodeStatus:
   auto time = std::chrono::milliseconds{options_.host->wall_clock_ms()} + next.wait;
   if (next.what == planned)
     status.setRaiseOutlook(
-      std::format("It rises to {} by itself at {:%F %H:%M} UTC, unless you set replica.hold-version.", version,
+      std::format("It rises to {} by itself at {:%F %H:%M} UTC, unless a node restarts with replica.hold-version.", version,
                   std::chrono::ceil<std::chrono::minutes>(std::chrono::sys_time<std::chrono::milliseconds>{time})));
   else if (next.what != needless)
     status.setRaiseOutlook(fmt::format("It does not rise by itself now: {}.", next.reason));

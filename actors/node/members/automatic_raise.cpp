@@ -14,14 +14,14 @@ void release_start::continue_stored(disk& files, const std::filesystem::path& di
     return;
   risk = (*stored)->getRisk().cStr();
   if ((*stored)->getIncarnation() + 1 == incarnation)
-    time_ms = std::min(time_ms, (*stored)->getTime());
+    time_ms -= (*stored)->getTime();
 }
 
-std::function<caf::error()> release_start::store(disk& files, const std::filesystem::path& directory) const {
+std::function<caf::error()> release_start::store(disk& files, const std::filesystem::path& directory, int64_t now_ms) const {
   builder<schema::ReleaseStart> built;
   target.write(*built);
   built->setIncarnation(incarnation);
-  built->setTime(time_ms);
+  built->setTime(std::max<int64_t>(0, now_ms - time_ms));
   built->setRisk(risk);
   return
     [&files, path = directory / file_name, content = built.finish().content()] { return write_in_place(files, path, content); };

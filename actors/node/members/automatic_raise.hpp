@@ -8,10 +8,12 @@
 
 #include <caf/actor_clock.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
 
 namespace synod {
 
@@ -22,13 +24,13 @@ struct release_start {
 
   cluster_version target; ///< see `automatic_version`
   uint32_t incarnation = 0;
-  int64_t time_ms = 0; ///< of the first start in a row, since 1970
+  int64_t time_ms = 0; ///< when the node would have started, since 1970, if it had run this release without a break
   std::string risk{};  ///< the first reason for which the raise might fail commands that work now
 
   /// Takes the time and the risk over from the stored file, as far as they apply to this start. Blocks.
   void continue_stored(disk& files, const std::filesystem::path& directory);
   /// Returns the disk job that writes the file.
-  std::function<caf::error()> store(disk& files, const std::filesystem::path& directory) const;
+  std::function<caf::error()> store(disk& files, const std::filesystem::path& directory, int64_t now_ms) const;
 };
 
 /// Fixes that change results need a new version, and operators forget to raise it. The version therefore rises when all members
@@ -65,6 +67,13 @@ public:
   /// has changed.
   bool note_risk(std::string_view risk);
 
+  /// Returns true once for each hour of `trial_time`. The caller then stores `start`, so that a crash loses little of it.
+  bool take_hour(int64_t wall_clock_ms) {
+    auto hours =
+      std::min(std::chrono::floor<std::chrono::hours>(std::chrono::milliseconds{wall_clock_ms - start_.time_ms}), trial_time);
+    return std::exchange(stored_hours_, hours) != hours;
+  }
+
   /// Writes this node's report, and notes it like that of a peer.
   void report(schema::RaiseReport::Builder to, int64_t wall_clock_ms, time_point now);
   /// The report of a node of release 1.1 is empty.
@@ -84,6 +93,7 @@ private:
   node_id self_;
   release_start start_;
   bool is_held_;
+  std::chrono::hours stored_hours_{0};
   std::map<node_id, node_report> reports_;
 };
 

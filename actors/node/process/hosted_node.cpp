@@ -322,7 +322,7 @@ caf::error hosted_node::start_roles() {
   auto& loop = loop_scheduler::of(options_.system);
   if (auto limit = environment_->memory.lowest()) // The kernel may kill the process while it loads its snapshot.
     log().info("the host and the cgroup allow this process {} MiB of memory", *limit >> 20);
-  if (auto problem = start.start_roles(options_.known, environment_, environment_->make_state_machine()->traits(), *this))
+  if (auto problem = start.start_roles(options_.known, environment_, *environment_->make_state_machine(), *this))
     return problem;
   log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}", release_version, self().name,
              self().id, start.config()->name, start.directory().incarnation(), fmt::join(self().roles, ","),

@@ -163,14 +163,15 @@ caf::error startup::enter(disk& files, const initial_cluster& found) {
   return load(files);
 }
 
-caf::error startup::start_roles(const registry& definitions, const environment_ptr& host, const machine_traits& machine,
+caf::error startup::start_roles(const registry& definitions, const environment_ptr& host, state_machine& sample,
                                 launcher& steps) {
+  const auto machine = sample.traits();
   if (auto problem = check_commands(machine))
     return invalid_input(*problem);
   release_ = release{machine};
   if (auto problem = count_start(host->files()))
     return problem;
-  start_of_release_ = {automatic_version(*host->make_state_machine(), machine), directory_.incarnation(), host->wall_clock_ms()};
+  start_of_release_ = {automatic_version(sample, machine), directory_.incarnation(), host->wall_clock_ms()};
   start_of_release_.continue_stored(host->files(), path());
   auto may_have_log = !steps.has_links() || may_have_taken_part(members_, *known_, id_);
   auto commands = check_stored_commands(host->files(), path(), machine, may_have_log);

@@ -57,8 +57,7 @@ public:
 
   /// Counts the start, checks the commands of `machine`, starts the roles in order, and stores this start in the directory's
   /// history. Stops at the first error.
-  caf::error start_roles(const registry& definitions, const environment_ptr& host, const machine_traits& machine,
-                         launcher& steps);
+  caf::error start_roles(const registry& definitions, const environment_ptr& host, state_machine& sample, launcher& steps);
 
   /// Completes the start. `loaded` is the replica's reply to `loaded_atom`, or no error if the node has no replica.
   caf::error finish(disk& files, const caf::error& loaded) const;

@@ -369,7 +369,7 @@ caf::error simulated_host::start_roles() {
   if (recorder())
     recorder()->on_start(name(), description().roles);
   auto machine = simulated_database::on({.files = environment_->files(), .engine = engine}, make_machine(0));
-  return start_->start_roles(context_.known, environment_, machine->traits(), *this);
+  return start_->start_roles(context_.known, environment_, *machine, *this);
 }
 
 remote_actors simulated_host::start_actor_directory() {
