@@ -88,7 +88,9 @@ def test_a_script_near_its_limit_needs_an_operator_even_after_a_restart(serving)
     client = cluster.client("b", 60)
     client("CONFIG", "SET", "synod-script-memory", 4 << 20)
     for count in range(2, 40, 2):
-        assert client("EVAL_RO", "local t = {} for i = 1, ARGV[1] do t[i] = ('x'):rep(100000 + i) end return #t", 0, count) == count
+        assert (
+            client("EVAL_RO", "local t = {} for i = 1, ARGV[1] do t[i] = ('x'):rep(100000 + i) end return #t", 0, count) == count
+        )
         if "script-near-limit" in cluster.problems():
             break
     wait_until(lambda: "version-not-raised" in cluster.problems(), "the problem", 60)

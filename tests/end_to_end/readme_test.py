@@ -313,7 +313,7 @@ def test_a_page_has_no_untested_command(page):
 
 @pytest.mark.main_use
 def test_each_printed_client_waits_as_long_as_the_guarantee_demands():
-    seconds = re.search(r"a timeout of at least (\d+) s", (ROOT / GUARANTEES).read_text())[1]
+    seconds = re.search(r"a timeout of (\d+) s, even if the network has lost", (ROOT / GUARANTEES).read_text())[1]
     page = (ROOT / "config/manual/developers/applications.md").read_text()
     # The short timeouts apply only to connecting and to sentinels.
     timeouts = re.findall(r'(?:(?:socket_|read_|request|user_)timeout"?[:=] ?|null, 0, )([1-9]\d*)', page, re.I)

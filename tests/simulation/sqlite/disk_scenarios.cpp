@@ -205,6 +205,7 @@ void commit_fails(scripted_cluster& cluster) {
   expect_everywhere(cluster, 6000);
   cluster.cut_power(victim);
   cluster.start(victim);
+  cluster.wait(timing::link_unacknowledged + 1s); // A peer may keep its link to the previous process until then.
   expect_everywhere(cluster, 6000);
   cluster.check(exports_of(cluster) == 0, "no replica has needed another state");
 }

@@ -165,9 +165,10 @@ TEST_CASE("writes wait for the whole snapshot of a slow disk, and then succeed")
       auto waiting = cluster.send(cluster.nodes().leader, "SET k v");
       cluster.wait(15s);
       cluster.check(cluster.received(waiting).empty(), "the write waits, because the snapshot is not buffered");
-      cluster.check(cluster.reply_to(waiting, 25s) == "OK", "the write succeeds");
+      auto reply = cluster.reply_to(waiting, 25s);
+      cluster.check(reply == "OK", fmt::format("the write succeeds, but has returned {} at {} ms", reply, cluster.now() / 1ms));
     },
-    600ms);
+    540ms); // The snapshot then ends between the checked 15 s and the gateway's timeout of 20 s.
 }
 
 TEST_CASE("writes do not wait for the snapshot of the library's map") {
