@@ -4,6 +4,8 @@ find_package(nlohmann_json REQUIRED)
 add_library(synod STATIC)
 add_library(synod::synod ALIAS synod)
 target_link_libraries(synod PUBLIC synod_messages spdlog::spdlog absl::flat_hash_set PRIVATE synod::boost_context synod::caf_io synod::crypto synod::ssl synod::toml synod::uring synod::uv $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:Boost::boost> $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+find_path(SYNOD_SIP_HASH_INCLUDE highwayhash/sip_hash.h REQUIRED) # SipHash needs only this header.
+target_include_directories(synod SYSTEM PRIVATE ${SYNOD_SIP_HASH_INCLUDE})
 target_precompile_headers(synod REUSE_FROM synod_messages)
 
 # This source is compiled alone, because <linux/tcp.h> conflicts with libc's header.

@@ -9,6 +9,8 @@ namespace synod {
 struct hash_key {
   /// The first version of the rules under which a cluster can have a key.
   static constexpr uint16_t first_rules = 2;
+  /// From these rules on, the key also makes the random numbers of a typed state machine unpredictable.
+  static constexpr uint16_t first_rules_for_random = 3;
 
   uint64_t low = 0;
   uint64_t high = 0;

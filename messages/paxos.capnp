@@ -23,7 +23,7 @@ struct Batch {
   comparison @6 :Comparison; # replicas take a snapshot after this batch, and compare digests of it
   engineChoice @7 :UInt32;   # with `engineVersion`: an engine_choice (versions.hpp), which applies if it is a later one
   engineVersion @8 :UInt32;
-  hashKeyLow @9 :UInt64;     # with `hashKeyHigh`: the cluster's hash_key (hash_key.hpp); counts only in its first batch
+  hashKeyLow @9 :UInt64;     # with `hashKeyHigh`: the cluster's hash_key (hash_key.hpp); counts only while the cluster awaits one
   hashKeyHigh @10 :UInt64;
   memoryBytes @11 :UInt64;   # of the smallest voting replica, while a restored cluster gets its members; otherwise 0
   enum Comparison {

@@ -11,13 +11,18 @@
 #include "synod/actors/role/registry.hpp"
 #include "synod/messages/interruption.hpp"
 
+#include <highwayhash/sip_hash.h>
+
 #include <algorithm>
 
 namespace synod {
 
-/// The algorithm is SplitMix64. Its results are replicated state, so it must never change.
+/// The algorithm is SipHash of a counter, or SplitMix64 without a secret. Its results are replicated state, so it must never
+/// change.
 uint64_t step::random() {
   auto bits = random_state_ += 0x9e3779b97f4a7c15;
+  if (secret.is_set())
+    return highwayhash::SipHash({secret.low, secret.high}, reinterpret_cast<const char*>(&bits), sizeof bits);
   bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
   bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
   return bits ^ bits >> 31;
@@ -124,6 +129,7 @@ public:
             .needs_aligned_arguments = false,
             .snapshots_may_delay_writes = !functions_.begin_snapshot && !described_->may_block_,
             .may_block = described_->may_block_,
+            .needs_secret = true,
             .engine = functions_.engine ? functions_.engine(state_.get()) : storage_engine{},
             .reader_threads = described_->reader_threads_,
             .storage = functions_.open ? this : nullptr,
@@ -145,7 +151,7 @@ public:
     writes_ += !entry.is_read;
     applying_ = &at;
     emitted_.clear();
-    const redo_log::circumstances given{at.now, last_, at.version, writes_, at.rules};
+    const redo_log::circumstances given{at.now, last_, at.version, writes_, at.rules, at.secret};
     auto current = step_of(given, *this);
     std::optional<read_in_transaction> of_read;
     if (may_lose_writes_ && at.attempt)
@@ -167,7 +173,9 @@ public:
     if (!functions_.enclose)
       return void(perform(entry, command, at.version, at.rules, nullptr, result));
     // Only `enclose` sees this step, and must not emit.
-    auto current = step_of({at.now + at.idle_ms, {at.slot}, at.version, at.query_seed, at.rules}, const_cast<adapter&>(*this));
+    auto current =
+      step_of({at.now + at.idle_ms, {at.slot}, at.version, at.query_seed, at.rules, at.secret}, const_cast<adapter&>(*this));
+    std::swap(current.secret.low, current.secret.high); // A query could otherwise repeat the numbers of a write.
     current.attempt = at.attempt;
     current.memory_bytes = at.memory_bytes;
     perform(entry, command, at.version, at.rules, &current, result);
@@ -281,6 +289,7 @@ private:
               sink,
               at.rules};
     made.group = group_;
+    made.secret = at.rules >= hash_key::first_rules_for_random ? at.secret : hash_key{};
     return made;
   }
 

@@ -4,6 +4,7 @@
 #include "synod/actors/library/result_encoding.hpp"
 #include "synod/actors/role/machine/key_groups.hpp"
 #include "synod/actors/role/machine/machine_storage.hpp"
+#include "synod/messages/hash_key.hpp"
 #include "synod/messages/position.hpp"
 
 #include <functional>
@@ -32,9 +33,12 @@ public:
   const uint16_t rules;                                       ///< the version of Synod's own rules that the cluster uses
   key_group group{};                                          ///< `group.owns(key)` is false for the keys of other groups
   machine_attempt* attempt = nullptr; ///< only for `enclose`, because it differs between replicas; may be null
-  uint64_t memory_bytes = 0;          ///< likewise; see `machine_context::memory_bytes`
+  /// \cond
+  hash_key secret{}; // of `random`
+  /// \endcond
+  uint64_t memory_bytes = 0; ///< likewise; see `machine_context::memory_bytes`
 
-  /// Returns 64 pseudo-random bits. They are predictable, so they must not be used for secrets.
+  /// Returns 64 random bits. From rules 3 on, only a holder of the cluster's data or of a backup can predict them.
   uint64_t random();
 
   /// Lets the node send heartbeats and votes, while all other commands and reads wait. A long `apply` should call this every few

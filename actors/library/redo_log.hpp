@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/machine/machine_context.hpp"
+#include "synod/messages/hash_key.hpp"
 #include "synod/messages/operations.hpp"
 
 #include <string>
@@ -22,6 +23,7 @@ public:
     uint16_t version;
     uint64_t writes; ///< counts within the batch
     uint16_t rules = 1;
+    hash_key secret{};
   };
   /// The sink publishes nothing, and returns the positions that the write's notifications already have.
   using performer = std::function<void(arguments command, const circumstances& at, notification_sink& sink)>;

@@ -23,8 +23,8 @@ namespace synod {
 /// The same holds for the engine. A new cluster chooses that of a majority of its replicas, because those with another one will
 /// stop. Until then, batches have no engine, and the replica holds all writes back. A membership change still works.
 ///
-/// The first batch also has a random `hash_key`, if the state machine wants one. The first batches after a restore have
-/// the `restored_memory`.
+/// The first batch also has a random `hash_key`, if the state machine wants one. For random numbers, a later batch may bring it.
+/// The first batches after a restore have the `restored_memory`.
 ///
 /// Bound: one entry for each connected replica.
 class batch_stamps {
@@ -77,12 +77,13 @@ public:
     auto memory_bytes = memory_.for_batch(state_.members);
     auto is_requested =
       raise_.is_set() || requested_engine_.number != 0 || (memory_bytes != 0 && memory_bytes != proposed_memory_bytes_);
+    auto needs_key = (!state_.version.is_set() && state_.machine.traits().hashing) || state_.awaits_secret(next_version().rules);
     return stamp{*time,
                  next_version(),
                  schedule_.next(snapshot_is_near, now),
                  (deadline && *deadline <= *time) || is_requested || schedule_.needs_batch(now),
                  next_engine().value_or(engine_choice{}),
-                 !state_.version.is_set() && state_.machine.traits().hashing ? hash_key::draw(random_) : hash_key{},
+                 needs_key ? hash_key::draw(random_) : hash_key{},
                  memory_bytes};
   }
 

@@ -12,7 +12,6 @@ synod_library(store)
 synod_import(synod::mpfr mpfr mpfr.h)
 # The installed target names MPFR only to the linker, so that users of the other targets need none.
 target_link_libraries(synod_store PUBLIC synod_gateway PRIVATE $<BUILD_INTERFACE:synod::mpfr> $<INSTALL_INTERFACE:mpfr>)
-find_path(SYNOD_SIP_HASH_INCLUDE highwayhash/sip_hash.h REQUIRED) # SipHash needs only this header.
 target_include_directories(synod_store SYSTEM PRIVATE ${SYNOD_SIP_HASH_INCLUDE})
 synod_sources(synod_store GROUP state with_store.cpp collections changes state)
 synod_sources(synod_store GROUP commands commands)

@@ -116,6 +116,19 @@ def test_a_database_under_rules_2_gets_the_newest_rules(serving):
     wait_until(lambda: all(cluster.logged(node, "has converted its database") for node in "ab"), "the conversions", 60)
 
 
+def test_the_random_numbers_of_a_database_are_equal_on_all_replicas_after_the_raise_and_a_replay(serving):
+    cluster = serving(database("1.1.0"))
+    cluster.must("raise-version")
+    cluster.sql("a", "CREATE TABLE tokens AS SELECT hex(randomblob(16)) AS token")
+    token = cluster.call("a", "TEXT", "SELECT token FROM tokens")
+    cluster.kill("b")
+    cluster.start("b")
+    cluster.wait_for_service()
+    cluster.sql("b", "INSERT INTO tokens VALUES(hex(randomblob(16)))")
+    assert cluster.call("b", "TEXT", "SELECT token FROM tokens WHERE rowid = 1") == token
+    cluster.must("compare-states")
+
+
 def test_a_database_with_full_text_search_needs_an_operator(serving):
     cluster = serving(database("1.1.0"))
     cluster.sql("a", "CREATE VIRTUAL TABLE documents USING fts5(text)")

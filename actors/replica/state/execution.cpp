@@ -119,6 +119,8 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   check_invariant(requests <= max_requests, "batch", "slot {} has {} requests", slot_out, requests);
   if (!version.is_set() && batch.getRules() >= hash_key::first_rules)
     machine.use_hash_key(key_for_hashes = hash_key::of(batch));
+  if (state_.awaits_secret(batch.getRules()))
+    key_for_hashes = hash_key::of(batch);
   adopt_version(batch);
   adopt_engine(batch);
   log_time = std::max(log_time, bounded_time(batch.getTime()));
@@ -156,7 +158,8 @@ machine_context execution::batch_context(uint64_t session) {
           .on_warning = has_worker() ? &warn_from_worker_ : &on_warning,
           .rules = std::max<uint16_t>(1, state_.version.rules),
           .attempt = state_.version.rules >= first_rules_with_failures ? runner_.attempt_of_write() : nullptr,
-          .group = group};
+          .group = group,
+          .secret = state_.key_for_hashes};
 }
 
 /// Stores a notification of a blocking call.
@@ -700,6 +703,7 @@ void execution::query_machine(arguments command, reply result, query_mode mode) 
   if (read_present) {
     at.idle_ms = std::max<int64_t>(0, read_present() - at.now);
     at.query_seed = ++query_seed_;
+    at.secret = state_.key_for_hashes;
   }
   auto query = [&] {
     try {

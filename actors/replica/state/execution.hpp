@@ -37,7 +37,12 @@ struct replicated_state {
   singleton_table singletons = {};
   engine_choice engine = {};
   failure_history failures = {};
-  hash_key key_for_hashes = {}; ///< from the first batch or from a restore; never changes
+  hash_key key_for_hashes = {}; ///< from the first batch, a restore, or a batch that `awaits_secret`; never changes
+
+  /// Returns whether a batch with these rules brings the key.
+  bool awaits_secret(uint16_t rules) const {
+    return !key_for_hashes.is_set() && machine.traits().needs_secret && rules >= hash_key::first_rules_for_random;
+  }
 
   /// Returns the newest version that this release can perform.
   cluster_version newest_version() const { return {rules_versions.newest, machine.traits().supported_versions().newest}; }

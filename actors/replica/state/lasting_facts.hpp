@@ -28,7 +28,8 @@ struct lasting_facts {
     require(next.members.latest().number() >= configuration, "a configuration was lost");
     require(next.engine.number >= engine_choices, "a choice of the engine was lost");
     require(next.failures.count >= failures, "a failure in place was lost");
-    require(!version.is_set() || next.key_for_hashes == key_for_hashes, "the key for hashes has changed");
+    auto may_get_key = !version.is_set() || (!key_for_hashes.is_set() && next.machine.traits().needs_secret);
+    require(may_get_key || next.key_for_hashes == key_for_hashes, "the key for hashes has changed");
     *this = {next.log_time,      next.version,        next.members.latest().number(),
              next.engine.number, next.failures.count, next.key_for_hashes};
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/role/machine/key_groups.hpp"
+#include "synod/messages/hash_key.hpp"
 #include "synod/messages/position.hpp"
 
 #include <cstdint>
@@ -41,6 +42,7 @@ struct machine_context {
   key_group group{}; ///< of this cluster; changes only with a restore from a backup
   /// The memory of this replica, to which a query may adapt its limits. 0 in a write, and if it is unknown.
   uint64_t memory_bytes = 0;
+  hash_key secret{}; ///< the cluster's key, or none; see `machine_traits::needs_secret`
 
   /// Sends a notification to the subscribers of every replica, and returns its position. The content must be deterministic.
   /// Throws `std::length_error` above `max_notification_bytes`.

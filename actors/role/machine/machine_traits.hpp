@@ -177,6 +177,9 @@ struct machine_traits {
   /// Calls may wait, for example for a disk. They then run in a thread of their own, while the node keeps voting and proposing.
   /// This costs two wake-ups for each batch. Excludes `snapshots_may_delay_writes`, and all interfaces below except `storage`.
   bool may_block = false;
+  /// A cluster without a `hash_key` gets one with its first batch of rules 3, for `machine_context::secret`. Excludes `hashing`,
+  /// whose key must never change.
+  bool needs_secret = false;
   storage_engine engine{};     ///< only with `storage`
   unsigned reader_threads = 0; ///< for slow queries; needs `machine_storage::open_reader`
 

@@ -64,6 +64,8 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
   current_ = {slot, log_time_, 0, 0};
   if (!version_.is_set() && batch.getRules() >= hash_key::first_rules)
     machine_.use_hash_key(hash_key_ = hash_key::of(batch));
+  if (!hash_key_.is_set() && machine_.traits().needs_secret && batch.getRules() >= hash_key::first_rules_for_random)
+    hash_key_ = hash_key::of(batch);
   version_ = cluster_version::higher(version_, cluster_version::of(batch));
   engine_ = engine_choice::later(engine_, engine_choice::of(batch));
   if (slot % digest_every == 0 || state_bytes_ < max_small_bytes_)
@@ -74,7 +76,8 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
               .slot = slot,
               .version = std::max<uint16_t>(1, version_.machine),
               .sink = this,
-              .rules = std::max<uint16_t>(1, version_.rules)};
+              .rules = std::max<uint16_t>(1, version_.rules),
+              .secret = hash_key_};
   machine_->begin_batch(context_);
   machine_.fit_into(batch.getMemoryBytes());
   evaluate_open_reads();

@@ -162,6 +162,21 @@ TEST_CASE("random numbers differ between commands and are equal on all replicas"
   CHECK(perform(*second, {"roll"}) != number);
 }
 
+TEST_CASE("from rules 3 on, random numbers depend on the cluster's secret") {
+  auto roll_with = [](uint16_t rules, hash_key secret) {
+    auto subject = made();
+    machine_context at{.now = 1000, .slot = 7, .version = 3, .rules = rules, .secret = secret};
+    subject->begin_batch(at);
+    builder<schema::Reply> output;
+    subject->apply(std::vector<std::string_view>{"roll"}, reply{*output}, at);
+    return simulation::reply_text(output->asReader());
+  };
+  CHECK(roll_with(2, {1, 2}) == roll_with(2, {}));
+  CHECK(roll_with(3, {1, 2}) == roll_with(3, {1, 2}));
+  CHECK(roll_with(3, {1, 2}) != roll_with(3, {1, 3}));
+  CHECK(roll_with(3, {1, 2}) != roll_with(3, {}));
+}
+
 TEST_CASE("a command that could never be called is reported when it is added") {
   auto none = machine<accounts>("accounts");
   for (auto* name : {"Mixed", "", "synod.at"})
