@@ -58,6 +58,17 @@ def test_a_sole_node_drops_what_a_client_has_abandoned_during_its_pause(serving)
     assert patient("MGET", "abandoned", "awaited") == [None, b"1"]
 
 
+def test_a_client_that_has_closed_only_its_sending_side_during_a_pause_gets_all_replies(serving):
+    cluster = serving(Cluster({"a": EVERY_ROLE}))
+    client = connected(cluster, "a")
+    freeze(cluster, "a")
+    client.send(["SET", "probe", 2], ["GET", "probe"])
+    client.sock.shutdown(socket.SHUT_WR)
+    time.sleep(1)
+    cluster.signal("a", signal.SIGCONT)
+    assert "TRYAGAIN" in str(client.read()) and client.read() == b"1"
+
+
 def test_the_commands_of_clients_that_send_and_close_are_performed(cluster):
     for i in range(300):
         with socket.create_connection(("127.0.0.1", cluster.resp["abc"[i % 3]])) as sender:

@@ -96,9 +96,7 @@ size_t client_table::close_now(selection which) {
     auto has_waiting_input = (client.state.must_pause_input() || turns_.is_waiting(id)) && !client.state.client().is_listening();
     auto is_writer = has_waiting_input || client.state.replies().has_in_flight(route::logged);
     auto is_refused = client.state.client().refused_since <= shared_.now - readiness::max_refusal_time;
-    if (which == selection::closed_writers)
-      is_writer = is_writer && (client.state.has_ended_input() || sockets_.has_ended(id));
-    if (which == selection::all || (which == selection::refused ? is_refused : is_writer))
+    if (which == selection::all || (which == selection::writers ? is_writer : is_refused))
       selected.push_back(id);
   }
   for (auto id : selected) {
@@ -107,6 +105,21 @@ size_t client_table::close_now(selection which) {
       sockets_.close(id);
   }
   return selected.size();
+}
+
+void client_table::abandon_closed() {
+  for (auto& [id, client] : clients_) {
+    auto is_busy = !client.state.replies().empty() || client.state.must_pause_input() || turns_.is_waiting(id);
+    if (is_busy && (client.state.has_ended_input() || sockets_.has_ended(id))) {
+      client.state.abandon();
+      mark_dirty(client, id);
+    }
+  }
+}
+
+bool client_table::is_abandoned(uint64_t id) const {
+  auto found = clients_.find(id);
+  return found == clients_.end() || found->second.state.is_abandoned();
 }
 
 bool client_table::has_closed(uint64_t id) const {
@@ -150,7 +163,7 @@ std::vector<client_view> client_table::views() const {
 
 void client_table::receive(uint64_t id, std::string_view bytes) {
   auto found = clients_.find(id);
-  if (found == clients_.end() || found->second.ended)
+  if (found == clients_.end())
     return shared_.events.ignored("input", "the client is disconnected", {{"client", id}});
   counted_.input_bytes += bytes.size();
   if (shared_.receipts.is_held_by(id) && found->second.state.output().empty() && sockets_.unsent_bytes(id) == 0)

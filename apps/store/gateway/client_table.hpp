@@ -94,10 +94,10 @@ public:
 
   /// Stops reading. Each connection closes after the reply to its last complete command.
   void dismiss_all();
-  enum class selection { all, writers, closed_writers, refused };
+  enum class selection { all, writers, refused };
   /// Closes connections at once, after the replies that are complete. *Writers* have a command for the log in flight, or input
-  /// that waits and may contain one. *Closed writers* have also closed their side. *Refused* clients have had no majority for
-  /// `readiness::max_refusal_time`. Returns the number of closed connections.
+  /// that waits and may contain one. *Refused* clients have had no majority for `readiness::max_refusal_time`. Returns the number
+  /// of closed connections.
   size_t close_now(selection which);
   /// Confirms the receipts of the clients that are still connected and have received all replies.
   void confirm_delivered();
@@ -108,7 +108,10 @@ public:
   /// Sends the last replies, and closes all sockets.
   void stop();
 
-  bool contains(uint64_t id) const { return clients_.contains(id); }
+  /// Calls `connection::abandon` for each client that has closed its sending side.
+  void abandon_closed();
+  /// Returns whether the client is disconnected or abandoned.
+  bool is_abandoned(uint64_t id) const;
   /// Returns whether the client is disconnected, or has closed its sending side.
   bool has_closed(uint64_t id) const;
   std::vector<client_view> views() const;

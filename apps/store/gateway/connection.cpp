@@ -21,6 +21,7 @@ bool is_http(std::string_view name) {
 }
 
 constexpr const char* no_majority = "TRYAGAIN no majority answers: the command was not performed";
+constexpr const char* closed_in_outage = "TRYAGAIN the client has closed during an outage: the command was not performed";
 constexpr const char* session_is_full = "the session has too much in flight (outstanding-limit)";
 
 /// In Redis, waiters are served in the same step as the push, so the pusher never reads the element. Its next read therefore
@@ -330,6 +331,10 @@ bool connection::follow_plan(const gateway_command& command, arguments args) {
       reply_when_counted(subscription_changes::apply(args, std::nullopt, client_, shared_.subscribed));
       break;
     case action::submit:
+      if (is_abandoned_ && next.way == route::logged) {
+        refuse(command, args, plan::refusal("its client has closed during an outage", closed_in_outage));
+        break;
+      }
       if (!services_.can_submit(next.way)) {
         if (!is<awaiting_session>())
           shared_.events.delayed("command", session_is_full, {{"client", client_.id}});
@@ -360,7 +365,7 @@ bool connection::continue_blocking(blocking_command& blocked) {
     answer_locally(command, parser_.arguments());
     return end_command();
   }
-  if (input_ != input::open && !blocked.has_unfinished_attempt()) {
+  if ((input_ != input::open || is_abandoned_) && !blocked.has_unfinished_attempt()) {
     if (is_dismissed()) // A client that has ended its own input gets no error: ioredis disconnects in this way.
       reply_error("TRYAGAIN the connection is closing: the command was not performed");
     end_command();

@@ -51,6 +51,10 @@ public:
   void end_input() { input_ = is_dismissed() ? input::dismissed : input::ended; }
   /// Like `end_input`, but the node has ended the input. A blocking command then gets an error.
   void dismiss() { input_ = input::dismissed; }
+  /// Refuses all further commands that need a slot, because the client may have given them up. It may also just have closed its
+  /// sending side, so each command still gets a reply.
+  void abandon() { is_abandoned_ = true; }
+  bool is_abandoned() const { return is_abandoned_; }
   bool has_ended_input() const { return input_ == input::ended; }
   bool is_dismissed() const { return input_ == input::dismissed; }
   /// Continues with buffered commands. Returns false if there are none, or if they still have to wait.
@@ -189,6 +193,7 @@ private:
   const shared_parts& shared_;
   mode mode_;
   input input_ = input::open;
+  bool is_abandoned_ = false;
   bool paused_ = false;
   size_t local_bytes_left_ = SIZE_MAX;
 

@@ -143,11 +143,10 @@ bool gateway::on_connect(uint64_t id, std::string remote, std::string local, std
 void gateway::on_bytes(uint64_t id, std::string_view bytes) {
   now_ = clock().now();
   outages_.note_running(environment_->boot_clock());
-  if (outages_.is_input_late() && clients_.contains(id) && sockets_->has_ended(id)) {
-    mark_rare<"gateway: drops the input of a client that has closed during a pause">();
-    events_.ignored("input", "its client has closed during a pause of this node", {{"client", id}});
+  if (auto* client = outages_.is_input_late() && sockets_->has_ended(id) ? clients_.touch(id) : nullptr) {
+    mark_rare<"gateway: refuses the writes of a client that has closed during a pause">();
     outages_.note_late_input();
-    return clients_.disconnect(id);
+    client->abandon();
   }
   clients_.receive(id, bytes);
 }
@@ -253,18 +252,18 @@ void gateway::watch_for_outage() {
     outages_.note_wait(now_ - *since);
 }
 
-/// Closes whole connections, because a later command must not take effect without an earlier one.
+/// Abandons whole connections, because a later command must not take effect without an earlier one.
 void gateway::drop_abandoned_commands() {
   watch_for_outage();
   if (!outages_.are_commands_late())
     return;
-  auto closed = clients_.close_now(client_table::selection::closed_writers);
+  clients_.abandon_closed();
   auto before = session_.waiting();
-  session_.drop_unsent([this](uint64_t id) { return id != own_connection && !clients_.contains(id); }, *this);
+  session_.drop_unsent([this](uint64_t id) { return id != own_connection && clients_.is_abandoned(id); }, *this);
   mark_rare<"gateway: drops the commands of a client that has given up">(session_.waiting() < before);
   if (session_.waiting() < before)
-    environment_->log().info("gateway drops the commands of clients that have closed during an outage; commands={} clients={}",
-                             before - session_.waiting(), closed);
+    environment_->log().info("gateway drops the commands of clients that have closed during an outage; commands={}",
+                             before - session_.waiting());
 }
 
 /// A slow start must not disconnect the clients that arrive at its end. The previous tick counts, because connections may have

@@ -33,7 +33,8 @@ public:
     if (pause >= timing::max_command_wait)
       late_input_at_ = resumed_at_ = now;
   }
-  /// Call it after dropping input. Thousands of connections may wait in the kernel, and accepting them takes time.
+  /// Call it after late input of a client that has closed. Thousands of connections may wait in the kernel, and accepting them
+  /// takes time.
   void note_late_input() {
     if (now_ - resumed_at_ < time_to_recover)
       late_input_at_ = now_;
