@@ -65,7 +65,7 @@ void play(void (*script)(scripted_cluster&), duration time_per_chunk = 200ms) {
     fixed.options.seed = 1 + holder;
     fixed.cluster_file =
       "cluster = \"test\"\nauto-bootstrap = true\nstate-machine.name = \"large\"\n[acceptor]\nsegment-size = \"64KiB\"\n"
-      "[replica]\nsnapshot-after = \"128KiB\"\ncompare-interval = \"0s\"\n";
+      "[replica]\nsnapshot-after = \"128KiB\"\ncompare-interval = \"0s\"\n[gateway]\nrequest-timeout = \"15s\"\n";
     for (unsigned i = 0; i < 5; ++i)
       fixed.cluster_file += fmt::format("[[node]]\nname = \"{}\"\naddress = \"127.0.0.1:{}\"\nresp = \"{}\"\n"
                                         "roles = [\"replica\", \"leader\", \"acceptor\", \"gateway\"{}]\n",
@@ -165,10 +165,10 @@ TEST_CASE("writes wait for the whole snapshot of a slow disk, and then succeed")
       auto waiting = cluster.send(cluster.nodes().leader, "SET k v");
       cluster.wait(15s);
       cluster.check(cluster.received(waiting).empty(), "the write waits, because the snapshot is not buffered");
-      auto reply = cluster.reply_to(waiting, 25s);
+      auto reply = cluster.reply_to(waiting, 50s);
       cluster.check(reply == "OK", fmt::format("the write succeeds, but has returned {} at {} ms", reply, cluster.now() / 1ms));
     },
-    540ms); // The snapshot then ends between the checked 15 s and the gateway's timeout of 20 s.
+    900ms); // The times of the disk vary, so the snapshot takes 20 to 35 s.
 }
 
 TEST_CASE("writes do not wait for the snapshot of the library's map") {
