@@ -148,7 +148,8 @@ public:
     auto& entry = entry_of(command);
     if (at.attempt && at.attempt->number() != operation_.attempt)
       operation_ = {at.attempt->number(), last_, writes_, uncommitted_.size()};
-    writes_ += !entry.is_read;
+    // A read in a transaction needs a seed of its own, or it would reveal the random numbers of the previous write.
+    writes_ += !entry.is_read || at.rules >= hash_key::first_rules_for_random;
     applying_ = &at;
     emitted_.clear();
     const redo_log::circumstances given{at.now, last_, at.version, writes_, at.rules, at.secret};

@@ -45,6 +45,7 @@ replica::behavior_type replica::make_behavior() {
   install_error_handlers(*this, environment_);
   runner_.use_clock(clock());
   execution_->group = options_.group;
+  execution_->query_seed = uint64_t{options_.node} << 32;
   execution_->memory_bytes = options_.memory_bytes;
   if (execution_->state().machine.traits().is_blocking())
     use_worker();

@@ -616,3 +616,17 @@ def test_a_database_of_3_gb_restarts_and_heals(serving):
     print("peak MiB:", [peak_megabytes(cluster, node) for node in "abc"])
     assert sum(cluster.logged(node, "exporting its database") for node in "abc") == 1
     assert "memory-low" not in cluster.problems()
+
+
+def test_no_query_repeats_the_random_numbers_of_a_write_or_of_another_replica(serving):
+    cluster = serving(Ledger())
+    draw = ["TEXT", "SELECT hex(randomblob(16))"]
+    cluster.sql("a", "CREATE TABLE tokens(token)")
+    clients = [cluster.client(node, 60) for node in "abc"]
+    insert = ["SQL", "INSERT INTO tokens VALUES(hex(randomblob(16)))"]
+    tokens = clients[0].pipeline([["MULTI"], insert, draw, draw, ["TEXT", "SELECT token FROM tokens"], ["EXEC"]])[-1][1:]
+    for _ in range(200):
+        for client in clients:
+            client.send(draw)
+        tokens += [client.read() for client in clients]
+    assert len(set(tokens)) == 603

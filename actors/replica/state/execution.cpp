@@ -702,7 +702,7 @@ void execution::query_machine(arguments command, reply result, query_mode mode) 
                      .memory_bytes = memory_bytes};
   if (read_present) {
     at.idle_ms = std::max<int64_t>(0, read_present() - at.now);
-    at.query_seed = ++query_seed_;
+    at.query_seed = ++query_seed;
     at.secret = state_.key_for_hashes;
   }
   auto query = [&] {

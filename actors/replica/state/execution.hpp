@@ -171,6 +171,8 @@ public:
 
   /// Returns the present in milliseconds since 1970, for `machine_context::idle_ms`. Only a state on disk needs it.
   std::function<int64_t()> read_present;
+  /// The latest `machine_context::query_seed`. Replicas must start far apart, or simultaneous queries get equal random numbers.
+  mutable uint64_t query_seed = 0;
   /// Called by `abandon`, and thus before the state machine is closed.
   std::function<void()> on_abandon = [] {};
   /// Called with a description of each command that throws.
@@ -264,7 +266,6 @@ private:
   uint64_t performed_ = 0;
   uint64_t skipped_ = 0;
   uint64_t reads_ = 0;
-  mutable uint64_t query_seed_ = 0;
   uint64_t failed_writes_ = 0;
   slot_number replaced_slot_out_ = 1;
   bool has_met_slow_query_ = false;
