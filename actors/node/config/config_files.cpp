@@ -198,7 +198,8 @@ caf::expected<std::vector<std::string>> read_secrets(const std::filesystem::path
   // Nodes of release 1.1.0 take the mark as part of a secret, so skipping it would split a cluster during its upgrade.
   if (bytes->starts_with(byte_order_mark))
     return bad_config_file(file.string() + ":1", "starts with a byte order mark (BOM), which could be part of a secret: expected "
-                                                 "a file that is saved as UTF-8 without BOM");
+                                                 "a file that is saved as UTF-8 without BOM. Running nodes of release 1.1 would "
+                                                 "then get another secret, so follow the first step of the changelog");
   std::vector<std::string> secrets;
   std::istringstream lines{*text};
   std::string line;
