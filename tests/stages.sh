@@ -67,7 +67,7 @@ extended_cases() { run_with_soak_last 'not main_use and not alone'; }
 
 stage_extended() {
   build release && tests/tools/unpack-servers || return
-  echo btrfs-progs xfsprogs >build/extended-packages.txt && config/scripts/install-packages build/extended-packages.txt || return
+  echo btrfs-progs ruby-redis xfsprogs >build/extended-packages.txt && config/scripts/install-packages build/extended-packages.txt || return
   local status=0
   overlap release extended_cases run_ctest release --label-regex extended --verbose || status=1
   run_alone release && return $status

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import subprocess
@@ -79,8 +80,8 @@ def test_the_commands_of_clients_that_send_and_close_are_performed(cluster):
 @pytest.mark.long
 @pytest.mark.parametrize("fault", ["frozen", "cut-off-from-peers"])
 def test_redis_rb_never_loses_its_newer_write(start_hosts, fault):
-    if subprocess.run(["ruby", "-e", "require 'redis'"], capture_output=True, check=False).returncode != 0:
-        pytest.skip("needs ruby-redis")
+    if not shutil.which("ruby") or subprocess.run(["ruby", "-e", "require 'redis'"], capture_output=True).returncode != 0:
+        pytest.skip("ruby-redis is missing; the stage extended installs it")
     hosts = start_hosts(top="allow-plain-traffic = true\n", ports='resp = "0.0.0.0:7201"')
     ip("address", "add", "10.77.0.9/24", "dev", TAG)
     begin, end = hosts.fault(fault)

@@ -55,6 +55,7 @@ def expect_no_kill(cluster):
             print("node %s: peak of %d MiB" % (name, int(status.read().split("VmHWM:")[1].split()[0]) >> 10))
 
 
+@pytest.mark.alone
 @pytest.mark.parametrize("value_bytes, pipeline", [(100, 5000), (1_000_000, 16), (8_000_000, 8)])
 def test_small_nodes_refuse_writes_in_time(confine, serving, value_bytes, pipeline):
     cluster = serving(confine(Cluster(extra=LONG_TIMEOUT), **SMALL))
@@ -79,6 +80,7 @@ STORE_AND_RETURN = """
     return all"""
 
 
+@pytest.mark.alone
 @pytest.mark.parametrize("options, mebibytes", [("", 24), ('[state-machine]\nscript-memory = "64MiB"\n', 55)])
 def test_a_script_that_stores_and_returns_much_fits_next_to_a_full_store(confine, serving, options, mebibytes):
     cluster = serving(confine(Cluster(extra=LONG_TIMEOUT + options), **SMALL))
@@ -90,6 +92,7 @@ def test_a_script_that_stores_and_returns_much_fits_next_to_a_full_store(confine
     expect_no_kill(cluster)
 
 
+@pytest.mark.alone
 @pytest.mark.parametrize("has_tls", [False, True])
 def test_forty_unread_replies_fit_next_to_a_full_store(confine, start, scratch, has_tls):
     tls = ssl.create_default_context(cadata=make_certificate(scratch + "/tls")) if has_tls else None
@@ -108,6 +111,7 @@ def test_forty_unread_replies_fit_next_to_a_full_store(confine, start, scratch, 
     expect_no_kill(cluster)
 
 
+@pytest.mark.alone
 def test_queries_without_a_join_condition_fail_or_fit(confine, serving):
     cluster = serving(confine(Ledger(), **SMALL))
     cluster.sql("a", "CREATE TABLE t(i, text)")
