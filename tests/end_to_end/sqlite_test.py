@@ -237,6 +237,7 @@ def test_the_only_replica_waits_while_its_disk_is_full_and_continues_when_it_has
         shutil.copytree(cluster.dir + "/kept", directory, dirs_exist_ok=True)
         cluster.start("a")
         cluster.fill(1)
+        cluster.wait_for_commit("a")
         disk.fill()
         cluster.client("a").send(["SQL", numbers(100_000) + "INSERT INTO filler(bytes) SELECT zeroblob(1000) FROM n"])
         assert exit_of(cluster, "a") == 1 and cluster.logged("a", "database or disk is full")
