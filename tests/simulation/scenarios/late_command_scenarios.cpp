@@ -109,12 +109,13 @@ void outages_before_a_remote_replica(scripted_cluster& cluster) {
   for (auto at : {a, b}) // The gateway prefers the near replica.
     cluster.set_latency(d, at, 10ms);
   for (auto& fault : {pause_of(cluster, d), pause_of(cluster, c), cut_between(cluster, d, {c})})
-    for (auto length : {1100ms, 1600ms}) {
-      cluster.wait(3s);
-      cluster.expect(d, "PING", "PONG");
-      cluster.expect(d, "EXISTS nothing", "0", 5ms);
-      play(cluster, {d, b, fault, length, true});
-    }
+    for (auto length : {1100ms, 1600ms})
+      for (auto is_read_before : {false, true}) {
+        cluster.wait(3s);
+        cluster.expect(d, "PING", "PONG");
+        cluster.expect(d, "EXISTS nothing", "0", 5ms);
+        play(cluster, {d, b, fault, length, is_read_before});
+      }
 }
 
 // The gateway runs all the time, but no leader exists when its client gives up.
