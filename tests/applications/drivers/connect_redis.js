@@ -1,7 +1,8 @@
 // connect-redis: two Express servers share a session; listing and clearing sessions.
 const assert = require("assert/strict");
 const { once } = require("events");
-const { RedisStore } = require("connect-redis");
+// The package exports only for `import`, which ignores NODE_PATH.
+const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 const express = require("express");
 const session = require("express-session");
 const { connectNodeRedis, consumers, producer, run } = require("./common");
