@@ -362,8 +362,11 @@ void gateway_leaves_replica_without_leader(scripted_cluster& cluster) {
 
 // -- no false alarms ----------------------------------------------------------------
 
+/// After a cut or an election, a fence may replace a session without a loss.
+enum class links : uint8_t { stay, are_cut };
+
 /// Repeats `step` for 20 s. Checks that no session and no connection is closed, and that no node announces another master.
-void expect_no_election(scripted_cluster& cluster, const std::function<void()>& step) {
+void expect_no_election(scripted_cluster& cluster, const std::function<void()>& step, links during_steps = links::stay) {
   std::map<node, request> subscribers;
   for (auto at : {a, b, c, d})
     subscribers[at] = cluster.send(at, "SUBSCRIBE +switch-master");
@@ -378,11 +381,10 @@ void expect_no_election(scripted_cluster& cluster, const std::function<void()>& 
                   fmt::format("the master stays (it has moved {} times in {} elections)", moves, cluster.elections()));
     cluster.check(cluster.host(at).inspect().find<gateway>()->dropped_connections() == 0, "no client is disconnected");
   }
-  // The gateway-only node may move to a faster replica, which replaces its session without a loss. So does the fence after an
-  // election.
+  // The gateway-only node may move to a faster replica, which replaces its session without a loss.
   auto open = sessions_at(cluster, a);
-  cluster.check(cluster.elections() > 0 || std::ranges::count_if(sessions, [&](auto id) { return open.contains(id); }) >= 3,
-                "the sessions stay open");
+  if (during_steps == links::stay && cluster.elections() == 0)
+    cluster.check(std::ranges::count_if(sessions, [&](auto id) { return open.contains(id); }) >= 3, "the sessions stay open");
   for (auto id : sessions)
     cluster.check(!cluster.context.checks->expected().history_of(id).was_silent, "no session counts as silent");
 }
@@ -396,7 +398,7 @@ void write_everywhere(scripted_cluster& cluster) {
 // The victim wins an election when it returns, and loses the next one.
 void no_election_with_short_cuts(scripted_cluster& cluster) {
   auto victim = cluster.nodes().passive;
-  expect_no_election(cluster, [&] {
+  auto step = [&] {
     for (auto length : {500ms, 800ms, 1600ms}) {
       cut_off(cluster, victim);
       auto write = cluster.send(victim, "SET key value");
@@ -405,12 +407,13 @@ void no_election_with_short_cuts(scripted_cluster& cluster) {
       cluster.check(cluster.reply_to(write) == "OK", "the write only waits");
       cluster.wait(730ms);
     }
-  });
+  };
+  expect_no_election(cluster, step, links::are_cut);
 }
 
 // After a loss of packets for 1.2 s, TCP stays silent for up to 1.6 s.
 void no_election_with_short_outages(scripted_cluster& cluster) {
-  expect_no_election(cluster, [&] {
+  auto step = [&] {
     std::vector<request> writes;
     for (auto at : {a, b, c, d}) {
       cut_off(cluster, at);
@@ -422,7 +425,8 @@ void no_election_with_short_outages(scripted_cluster& cluster) {
     for (auto write : writes)
       cluster.check(cluster.reply_to(write, 2600ms) == "OK", "the write only waits");
     cluster.wait(2730ms);
-  });
+  };
+  expect_no_election(cluster, step, links::are_cut);
 }
 
 void no_election_with_slow_network(scripted_cluster& cluster) {
