@@ -55,7 +55,7 @@ covered = {
     ("config/manual/operators/import.md", "Passwords and TLS"),  # tests/end_to_end/import_redis_test.py
     ("config/manual/operators/import.md", "Leaving Synod"),  # tests/end_to_end/import_redis_test.py
     ("config/manual/operators/import.md", "Moving while applications write"),  # tests/end_to_end/import_follow_test.py
-    ("config/manual/operators/import.md", "Sentinels"),  # tests/end_to_end/import_follow_test.py
+    ("config/manual/operators/import.md", "Keeping the source as master"),  # tests/end_to_end/import_follow_test.py
     ("config/manual/operators/import.md", "From a dump.rdb"),  # tests/end_to_end/import_follow_test.py
     (OPERATIONS, "The binary tarball"),  # tests/package/check-tarball
     (OPERATIONS, "Building the tarball"),  # the stage `tarball` of tests/run
