@@ -378,7 +378,7 @@ private:
   snapshot_stream* reading_ = nullptr; // the snapshot that still reads `state_`
   position last_;
   key_group group_;
-  uint64_t writes_ = 0; // in this batch
+  uint64_t writes_ = 0; // in this batch; from rules 3 on, reads in a slot count too
   bool may_lose_writes_ = functions_.open && functions_.enclose;
   redo_log uncommitted_;
   operation_start operation_;

@@ -36,7 +36,7 @@ public:
   /// \cond
   hash_key secret{}; // of `random`
   /// \endcond
-  uint64_t memory_bytes = 0; ///< likewise; see `machine_context::memory_bytes`
+  uint64_t memory_bytes = 0; ///< only for `enclose`, like `attempt`; see `machine_context::memory_bytes`
 
   /// Returns 64 random bits. From rules 3 on, only a holder of the cluster's data or of a backup can predict them.
   uint64_t random();

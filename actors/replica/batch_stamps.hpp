@@ -23,8 +23,8 @@ namespace synod {
 /// The same holds for the engine. A new cluster chooses that of a majority of its replicas, because those with another one will
 /// stop. Until then, batches have no engine, and the replica holds all writes back. A membership change still works.
 ///
-/// The first batch also has a random `hash_key`, if the state machine wants one. For random numbers, a later batch may bring it.
-/// The first batches after a restore have the `restored_memory`.
+/// The first batch also has a random `hash_key`, if the state machine wants one. An older cluster that needs the key only for
+/// random numbers gets it with its first batch of rules 3. The first batches after a restore have the `restored_memory`.
 ///
 /// Bound: one entry for each connected replica.
 class batch_stamps {
