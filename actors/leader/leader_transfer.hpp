@@ -1,6 +1,7 @@
 // Leadership transfer away from a node whose replica lags.
 #pragma once
 
+#include "synod/actors/role/replica_lag.hpp"
 #include "synod/actors/role/timing.hpp"
 #include "synod/messages/configuration.hpp"
 
@@ -16,6 +17,9 @@ namespace synod {
 /// replicas forward their requests to that replica, so all writes would wait until it has caught up. The replica first gets a
 /// grace period of `min-timeout`.
 ///
+/// The same holds for a replica with a full window, even if it has no lag because most other replicas are just as slow. Its
+/// successor must be far ahead (`is_far_ahead`).
+///
 /// The *progress* of a node is the slot_out of its replica, or 0 if it has none that can propose.
 class leader_transfer {
 public:
@@ -25,6 +29,7 @@ public:
     slot_number slot_out = 0;
     bool can_propose = false;
     bool is_loading = false;
+    uint64_t full_window = 0; ///< WINDOW if the replica lacks that many decided slots, or else 0
   };
 
   explicit leader_transfer(timing times) : times_{times} {}
@@ -41,7 +46,7 @@ public:
   void on_proposal(time_point now) { last_healthy_ = now; }
   /// Returns the connected leader with the most advanced replica, or `nullopt` if a transfer is unnecessary or would not help.
   std::optional<node_id> successor(const node_set& connected, time_point now) {
-    if (!local_ || local_->can_propose)
+    if (!local_ || (local_->can_propose && local_->full_window == 0))
       last_healthy_ = now;
     if (now - last_healthy_ < times_.min_timeout)
       return std::nullopt;
@@ -52,7 +57,7 @@ public:
         best = node;
         performed_below = progress.below;
       }
-    return best;
+    return !local_->can_propose || is_far_ahead(performed_below, local_->slot_out, local_->full_window) ? best : std::nullopt;
   }
   /// Returns the progress that another node has recently reported, or 0.
   slot_number progress_of(node_id other, time_point now) const {

@@ -1,10 +1,12 @@
 // The replica that proposes if the leader's node has none.
 #pragma once
 
+#include "synod/actors/role/replica_lag.hpp"
 #include "synod/messages/configuration.hpp"
 
 #include <caf/actor_clock.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 
@@ -14,33 +16,49 @@ namespace synod {
 /// or a distant replica would then lose every slot to small writes, and send its value again each time.
 ///
 /// The choice stays while its replica reports within `timeout` that it is ready, because a change repeats all open requests.
+/// A replica with a full window gives way to one that `is_far_ahead`.
 ///
 /// Bound: one entry for each connected replica.
 class proposer_choice {
 public:
   using time_point = caf::actor_clock::time_point;
 
+  struct progress {
+    slot_number slot_out;
+    uint64_t full_window; ///< WINDOW if the replica lacks that many decided slots, or else 0
+  };
+
   explicit proposer_choice(std::chrono::milliseconds timeout) : timeout_{timeout} {}
 
-  void on_report(node_id replica, bool is_ready, time_point now) {
+  void on_report(node_id replica, bool is_ready, time_point now, progress reported = {}) {
     if (is_ready)
-      reported_at_[replica] = now;
+      ready_[replica] = {reported, now};
     else
       forget(replica);
   }
-  void forget(node_id replica) { reported_at_.erase(replica); }
+  void forget(node_id replica) { ready_.erase(replica); }
 
   /// Returns one of `replicas`, or 0 if none is ready.
   node_id choose(const node_set& replicas, time_point now) {
-    std::erase_if(reported_at_, [&](auto& entry) { return !replicas.contains(entry.first) || now - entry.second > timeout_; });
-    if (!reported_at_.contains(chosen_))
-      chosen_ = reported_at_.empty() ? 0 : reported_at_.begin()->first;
+    std::erase_if(ready_, [&](auto& entry) { return !replicas.contains(entry.first) || now - entry.second.time > timeout_; });
+    if (ready_.empty())
+      return chosen_ = 0;
+    if (!ready_.contains(chosen_))
+      chosen_ = ready_.begin()->first;
+    auto& present = ready_.at(chosen_);
+    auto best = std::ranges::max_element(ready_, {}, [](auto& entry) { return entry.second.slot_out; });
+    if (present.full_window != 0 && is_far_ahead(best->second.slot_out, present.slot_out, present.full_window))
+      chosen_ = best->first;
     return chosen_;
   }
 
 private:
+  struct report : progress {
+    time_point time;
+  };
+
   std::chrono::milliseconds timeout_;
-  std::map<node_id, time_point> reported_at_;
+  std::map<node_id, report> ready_;
   node_id chosen_ = 0;
 };
 

@@ -19,11 +19,17 @@ constexpr bool is_serving(schema::ReplicaCondition condition) {
 }
 
 /// Returns whether the other replicas should forward their requests to this one. It proposes only within `window` slots of its
-/// slot_out (R5). A full window without lag is no fault, because no other replica could propose either.
+/// slot_out (R5). A full window without lag is no fault, unless another replica `is_far_ahead`.
 /// A replica that lags within the window also stays, because an election would send the missing values again.
 inline bool can_propose(schema::Performed::Reader report, uint64_t window) {
   auto only_lags = report.getCondition() == schema::ReplicaCondition::BEHIND && report.getLagMs() != unknown_lag_ms;
   return (is_serving(report.getCondition()) || only_lags) && (report.getLagMs() == 0 || report.getMissing() < window);
+}
+
+/// Returns whether a replica at `other` should propose instead of one with a full window at `own`. Under overload, all windows
+/// are full, and each replica is sometimes a few slots ahead. A change would then gain nothing.
+constexpr bool is_far_ahead(uint64_t other, uint64_t own, uint64_t window) {
+  return other > own + window / 2;
 }
 
 /// Returns why an operator's command must not rely on a replica, as in "is stalled", or `nullopt` if it may.

@@ -29,9 +29,9 @@ struct explode {
   int kind;
 };
 
-/// The running story, which the state machines cannot reach in another way.
-thread_local scripted_cluster* story = nullptr;
-thread_local std::multiset<const strand*> scans; // by process
+/// The running story, which the state machines cannot reach in another way. Paused commands use further threads.
+scripted_cluster* story = nullptr;
+std::multiset<const strand*> scans; // by process
 
 struct service {
   int64_t sum = 0;
@@ -246,6 +246,22 @@ void query_pauses(scripted_cluster& cluster) {
   cluster.check(scans.size() == 1 && cluster.elections() == 0, "the query runs once, and causes no election");
 }
 
+/// Each node in turn is the only idle one. Its writes fill more than the window of the other two.
+void two_replicas_query(scripted_cluster& cluster) {
+  auto count = 0;
+  for (node idle : {0u, 1u, 2u, 0u}) {
+    caller first{cluster, (idle + 1) % 3}, second{cluster, (idle + 2) % 3};
+    auto before = std::to_string(count);
+    auto one = first.call(scan_in_steps{500}), other = second.call(scan_in_steps{500});
+    cluster.wait(100ms);
+    for (int i = 0; i < 40; ++i)
+      cluster.expect(idle, "add", std::to_string(++count), 1s);
+    first.expect(one, before, 6s);
+    second.expect(other, before, 1s);
+    cluster.wait(2s);
+  }
+}
+
 // The disk needs 16 s for the state. If a write could overtake the snapshot, the rest of the state would be in memory twice.
 void long_snapshot(scripted_cluster& cluster) {
   constexpr uint64_t state_bytes = 40'000'000, max_buffered_bytes = 5u << 20;
@@ -295,6 +311,8 @@ void calls_without_majority(scripted_cluster& cluster) {
 
 constexpr scenario_cluster with_service{.gateways = 1, .machine = []() -> state_machine_definition { return described(); }};
 
+constexpr const char* small_window = "[replica]\nwindow = 16";
+
 constexpr scenario all_overload_scenarios[] = {
   {"slow-queries", "300 queries of 10 ms run once each, while another client writes and reads", slow_queries, with_service},
   {"slow-queries-of-many", "40 clients stay with a busy replica, although each waits 2 s for its turn", slow_queries_of_many,
@@ -313,6 +331,14 @@ constexpr scenario all_overload_scenarios[] = {
   {"query-pauses", "a query of 6 s that pauses on the leader's node delays no write of another node", query_pauses, with_service},
   {"long-snapshot", "a snapshot for a slow disk stays out of memory, and other replicas perform writes after 10 s", long_snapshot,
    with_service},
+  {"two-replicas-query",
+   "long queries on two of three replicas delay the writes of the third by less than 1 s",
+   two_replicas_query,
+   {.options = small_window, .gateways = 1, .machine = with_service.machine}},
+  {"two-replicas-query-without-leaders",
+   "the same holds if the leaders run on other nodes",
+   two_replicas_query,
+   {.witnesses = 2, .options = small_window, .full_nodes_lead = false, .machine = with_service.machine}},
   {"throwing-queries", "no exception of a query stops a node", throwing_queries, with_service},
   {"calls-without-majority", "calls end with their tenure or timeout, and unsent ones are never performed",
    calls_without_majority, with_service},

@@ -40,7 +40,7 @@ void wait_for_pause(scripted_cluster& cluster, node at) {
 }
 
 /// Runs a script near the limit, while all four nodes have writers, readers and waiters.
-void expect_only_waits(scripted_cluster& cluster, duration length) {
+void expect_only_waits(scripted_cluster& cluster, duration length, size_t max_transfers = 0) {
   constexpr node all[] = {0, 1, 2, 3};
   auto [leader, passive, other] = cluster.nodes();
   std::vector<std::pair<scripted_cluster::request, std::string>> expected;
@@ -65,7 +65,9 @@ void expect_only_waits(scripted_cluster& cluster, duration length) {
   cluster.expect(leader, "RPUSH jobs job job job job", "4");
   for (auto& [sent, reply] : expected)
     cluster.check(cluster.reply_to(sent, length + 2s) == reply, "each command only waits: " + cluster.received(sent));
-  cluster.check(cluster.elections() == 0, "there is no election");
+  cluster.check(cluster.elections() <= max_transfers, "there is no needless election");
+  if (cluster.elections() > 0)
+    cluster.check(cluster.nodes().leader == passive, "the fastest node leads");
   for (auto& [id, session] : sessions)
     cluster.check(execution_at(cluster, leader).sessions().known(id), "all sessions stay open");
 }
@@ -77,7 +79,7 @@ void long_script(scripted_cluster& cluster) {
 
 void long_script_on_slow_hosts(scripted_cluster& cluster) {
   with_speeds(cluster, 4ns, 1ns, 8ns);
-  expect_only_waits(cluster, 16s);
+  expect_only_waits(cluster, 16s, 1); // The leader's window is full while the fastest replica could propose.
 }
 
 void election_during_script(scripted_cluster& cluster) {
@@ -251,7 +253,7 @@ constexpr scenario_cluster with_small_window{.options = "[replica]\nwindow = 4",
 
 constexpr scenario all_script_scenarios[] = {
   {"long-script", "a script of 2 s only makes other commands wait", long_script, with_small_window},
-  {"long-script-on-slow-hosts", "a script that takes 2, 8 and 15 s on three hosts causes no error, election or closed session",
+  {"long-script-on-slow-hosts", "a script that takes 2, 8 and 15 s on three hosts causes no error and closes no session",
    long_script_on_slow_hosts, with_small_window},
   {"election-during-script", "a script's client gets its result although the leader is killed meanwhile", election_during_script},
   {"endless-script", "an endless script ends within 2.2 s and changes nothing, also in a replay", endless_script},
