@@ -56,6 +56,7 @@ struct Alive {
   evicted @4 :UInt32;        # the proposing replica closes the sessions of this node's gateway at once; or 0
   closedStreams @5 :List(UInt32); # of Query.streams: the gateway's replica stops their parallel queries, and replies with errors
   repeatedBytes @6 :UInt32;  # of the commands that the gateway is sending again after a fence; they postpone the next fence
+  evictedSession @7 :UInt64; # with `evicted`: later sessions stay open, because they may be those of a new process; 0 if unknown
 }
 
 struct SessionOwners {

@@ -106,6 +106,7 @@ struct GatewayFacts {
   sentinelPort @11 :UInt16;
   appointment @12 :Appointment; # the latest one that the gateway knows
   trustsMaster @13 :Bool;    # the appointed gateway answers, and can be the master
+  session @14 :UInt64;       # of this gateway; 0 without one, and from release 1.1
   struct Appointment {
     term @0 :UInt64;         # a higher term replaces a lower one; 0 if the gateway knows no master
     node @1 :UInt32;

@@ -44,7 +44,7 @@ void replica::on_client_down(const caf::actor_addr& client) {
 // Alive: a gateway uses its session. The gateway's replica passes the message on to all other replicas.
 void replica::on_alive(const message<schema::Alive>& alive) {
   if (alive->getEvicted() != 0 && proposes())
-    request_service_.evict(alive->getEvicted(), clock().now());
+    request_service_.evict(alive->getEvicted(), alive->getEvictedSession(), clock().now());
   if (auto relay = replicas_.node_of(current_sender()).or_else([this] { return leaders_.node_of(current_sender()); }))
     return request_service_.on_alive(*alive, nullptr, *relay);
   for (auto& to : replicas_)

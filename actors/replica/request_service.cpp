@@ -161,9 +161,10 @@ void request_service::on_alive(schema::Alive::Reader alive, const caf::strong_ac
     send_owners({gateway});
 }
 
-void request_service::evict(node_id gateway, time_point now) {
-  end_sessions(silent_.owned_by(gateway, execution_.sessions()), ending::close, "its gateway must stop being Sentinel's master",
-               now);
+void request_service::evict(node_id gateway, uint64_t latest, time_point now) {
+  auto sessions = silent_.owned_by(gateway, execution_.sessions());
+  std::erase_if(sessions, [latest](auto id) { return latest != 0 && id > latest; });
+  end_sessions(sessions, ending::close, "its gateway must stop being Sentinel's master", now);
 }
 
 std::vector<request_service::request> request_service::end_round(schema::ProbeRound::Reader round, bool proposes,

@@ -51,8 +51,9 @@ public:
   /// Notes that a gateway uses its session. Notifies `gateway` if that session has ended or is fenced; null means that it uses
   /// another replica, and that `relay` has passed the message on.
   void on_alive(schema::Alive::Reader alive, const caf::strong_actor_ptr& gateway, node_id relay = 0);
-  /// Puts the closings of a gateway's sessions at the front of the queue. Requires that this replica proposes.
-  void evict(node_id gateway, time_point now);
+  /// Puts the closings of a gateway's sessions at the front of the queue. Spares those after `latest`, unless that is 0. Requires
+  /// that this replica proposes.
+  void evict(node_id gateway, uint64_t latest, time_point now);
   /// Counts a round of probes. If this replica `proposes`, puts the closings and fences of silent sessions at the front of the
   /// queue. Otherwise returns the fences for its own silent gateways, which the caller forwards.
   std::vector<request> end_round(schema::ProbeRound::Reader round, bool proposes, time_point now);

@@ -599,7 +599,7 @@ void gateway::on_gateway_status(const message<schema::RoleStatus>& status) {
   auto is_reachable = [this](auto& at) {
     return !at.host.empty() && at.port != 0 && !(is_loopback(at.host) && options_.spans_hosts);
   };
-  master_choice::report report{.trusts_master = other.getTrustsMaster()};
+  master_choice::report report{.trusts_master = other.getTrustsMaster(), .session = other.getSession()};
   if (is_reachable(address) && other.getCanBeMaster())
     report.as_candidate = {*sender, address, is_reachable(sentinel) ? std::optional{sentinel} : std::nullopt};
   auto appointed = other.getAppointment();
@@ -620,6 +620,7 @@ void gateway::on_session_owners(const message<schema::SessionOwners>& owners) {
 void gateway::follow_master() {
   if (std::exchange(was_master_, masters_.is_master()) && !masters_.is_master())
     on_replaced();
+  masters_.set_session(session_.session());
   if (masters_.take_news()) {
     for (auto& [node, other] : gateways_)
       send(other, status_for_gateways());

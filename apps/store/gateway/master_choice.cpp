@@ -24,8 +24,11 @@ void master_choice::on_health(schema::Health::Reader health, bool uses_remote_re
 
 void master_choice::count_round(schema::ProbeRound::Reader round) {
   max_silent_rounds_ = round.getMaxSilentRounds();
-  for (auto& [node, other] : others_)
+  for (auto& [node, other] : others_) {
     other.silent_rounds = lists_node(round.getActiveNodes(), node) ? 0 : other.silent_rounds + 1;
+    other.session_rounds += other.session != 0;
+  }
+  note_master_session();
   ++vacant_rounds_;
   // Without a majority, this node may have lost its own links. A master that others still trust has lost only one.
   if (vanished_ && (!round.getCountsSilence() || (++vanished_->rounds > grace_rounds && !is_vacant())))
@@ -34,7 +37,7 @@ void master_choice::count_round(schema::ProbeRound::Reader round) {
 
 void master_choice::on_report(node_id from, const report& content) {
   constexpr uint64_t max_term = UINT64_MAX / 2; // A term that overflows would never be replaced.
-  others_[from] = {content};
+  others_[from] = {content, 0, others_[from].session_rounds};
   if (content.latest && content.latest->term < max_term)
     adopt(*content.latest);
   if (is_master() && latest_->term == 1 && content.latest && content.latest->master.node == self_.node)
@@ -43,6 +46,7 @@ void master_choice::on_report(node_id from, const report& content) {
     vanished_.reset();
     latest_->master = content.as_candidate.value_or(latest_->master); // A restart may change the address.
   }
+  note_master_session();
   fill_vacancy();
 }
 
@@ -72,11 +76,21 @@ void master_choice::hand_over() {
 
 // -- appointments ---------------------------------------------------------------
 
+/// A restarted master opens its session before it is ready. Its new clients would lose their connections with that session.
+void master_choice::note_master_session() {
+  auto* master = latest_ ? find(latest_->master.node) : nullptr;
+  if (master && master->session != 0 && (master->as_candidate || master->session_rounds > grace_rounds))
+    master_session_ = master->session;
+}
+
 /// Between equal terms, the lower id wins.
 void master_choice::adopt(const appointment& next) {
   if (latest_ && std::pair{next.term, latest_->master.node} <= std::pair{latest_->term, next.master.node})
     return;
+  if (!latest_ || latest_->master.node != next.master.node)
+    master_session_ = 0;
   latest_ = next;
+  note_master_session();
   if (is_master())
     latest_->master = self_;
   vanished_.reset();
@@ -172,6 +186,8 @@ node_id master_choice::evicted() const {
   if (!latest_ || !is_vacant())
     return 0;
   auto cannot_serve = has_master_resigned() && vacant_rounds_ >= grace_rounds;
+  if (cannot_serve && master_session_ == 0 && find(latest_->master.node)->session != 0) // That session is still new.
+    return 0;
   return cannot_serve || has_master_ended() ? latest_->master.node : 0;
 }
 
@@ -188,6 +204,7 @@ std::vector<master_choice::candidate> master_choice::others() const {
 void master_choice::write(schema::GatewayFacts::Builder facts) const {
   facts.setCanBeMaster(is_candidate_);
   facts.setTrustsMaster(trusts_master());
+  facts.setSession(session_);
   auto appointed = facts.initAppointment();
   if (!latest_)
     return;
@@ -200,11 +217,13 @@ void master_choice::write(schema::GatewayFacts::Builder facts) const {
 void master_choice::write(schema::Alive::Builder alive) const {
   alive.setWantsOwners(is_vacant());
   alive.setEvicted(evicted());
+  alive.setEvictedSession(evicted() != 0 ? master_session_ : 0);
 }
 
 bool master_choice::take_news() {
   std::tuple present{
-    latest_ ? latest_->term : 0, latest_ ? latest_->master.node : 0, is_candidate_, trusts_master(), is_vacant(), evicted()};
+    latest_ ? latest_->term : 0, latest_ ? latest_->master.node : 0, is_candidate_, trusts_master(), is_vacant(), evicted(),
+    is_master() ? session_ : 0};
   return std::exchange(reported_, present) != present;
 }
 

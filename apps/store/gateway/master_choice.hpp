@@ -26,7 +26,8 @@ namespace synod {
 /// - A master that shuts down appoints its successor after its last command (`hand_over`).
 /// - While no gateway trusts the master, each asks its replica for the owners of the open sessions. A gateway appoints a
 ///   successor when the master has no session. The replicas close that session after a silence. A gateway asks them to close it
-///   earlier if the master's process has ended, or if the master cannot serve (`evicted`).
+///   earlier if the master's process has ended, or if the master cannot serve (`evicted`). The request names the session, because
+///   the master may restart before a majority can decide. The session of its new process gets `grace_rounds` of its own.
 /// - The first master is appointed when every owner of a session has reported that it knows none, or after a silence.
 ///
 /// Bound: one entry for each connected gateway.
@@ -51,6 +52,7 @@ public:
     std::optional<candidate> as_candidate{}; ///< `nullopt` if it cannot be the master
     std::optional<appointment> latest{};
     bool trusts_master = false;
+    uint64_t session = 0;
   };
   struct change {
     endpoint from;
@@ -62,6 +64,8 @@ public:
   /// This gateway becomes a candidate when its node is ready, and stays one while the node is only busy. The master also stays
   /// one while it stops, or `uses_remote_replica`, because an eviction would disconnect clients that it still serves.
   void on_health(schema::Health::Reader health, bool uses_remote_replica = false);
+  /// Sets the session for this gateway's reports.
+  void set_session(uint64_t own) { session_ = own; }
   void on_report(node_id from, const report& content);
   void on_disconnect(node_id other);
   void on_session_owners(schema::SessionOwners::Reader owners);
@@ -91,6 +95,7 @@ public:
 private:
   struct other_gateway : report {
     unsigned silent_rounds = 0;
+    unsigned session_rounds = 0; // since its first report of a session
 
     bool is_audible() const { return silent_rounds < max_trusted_silence; }
   };
@@ -101,6 +106,7 @@ private:
   };
 
   void count_round(schema::ProbeRound::Reader round);
+  void note_master_session();
   void adopt(const appointment& next);
   void fill_vacancy();
   void appoint_successor(uint64_t term);
@@ -119,6 +125,8 @@ private:
   bool is_candidate_ = false;
   bool has_handed_over_ = false;
   bool disks_stop_writes_ = false;
+  uint64_t session_ = 0;
+  uint64_t master_session_ = 0; // the latest one that may be closed early; 0 if it is unknown
   node_id leader_ = 0;
   unsigned max_silent_rounds_ = timing{}.silent_rounds();
   std::map<node_id, other_gateway> others_;
@@ -129,7 +137,7 @@ private:
   std::optional<std::set<node_id>> session_owners_; // during a vacancy; 0 means an unknown gateway
   slot_number owners_slot_ = 0;
 
-  std::tuple<uint64_t, node_id, bool, bool, bool, node_id> reported_{}; // by `take_news`
+  std::tuple<uint64_t, node_id, bool, bool, bool, node_id, uint64_t> reported_{}; // by `take_news`
   std::optional<candidate> announced_;
 };
 

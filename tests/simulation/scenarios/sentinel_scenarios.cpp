@@ -371,7 +371,31 @@ void gateway_prefers_near_replica(scripted_cluster& cluster) {
   cluster.expect(d, "GET n", std::to_string(count), 30ms);
 }
 
+// The request to close the master's session waits for a majority, and so arrives after the new process has opened its own.
+void master_restarts_beside_frozen_node(scripted_cluster& cluster) {
+  for (auto down_time : {100ms, 500ms, 900ms, 1500ms})
+    for (auto frozen : {1u, 2u}) {
+      auto nodes = await_master(cluster);
+      cluster.freeze(nodes.at(frozen));
+      cluster.wait(700ms);
+      cluster.kill(nodes[0]);
+      cluster.wait(down_time);
+      cluster.start(nodes[0]);
+      auto client = cluster.send(nodes[0], "PING");
+      cluster.await_reply(client);
+      cluster.wait(4s);
+      cluster.check(cluster.host(nodes[0]).inspect().find<gateway>()->dropped_connections() == 0,
+                    fmt::format("the client stays connected after {} ms without the master", down_time.count()));
+      cluster.send_next(client, "SET key value", 1min);
+      cluster.check(cluster.reply_to(client) == "OK", "the client is served");
+      cluster.host(nodes.at(frozen)).pause(false);
+      cluster.wait(3s);
+    }
+}
+
 constexpr scenario all_sentinel_scenarios[] = {
+  {"master-restarts-beside-frozen-node", "a master that was killed while another node is frozen keeps its new clients",
+   master_restarts_beside_frozen_node},
   {"master-is-killed", "the other nodes announce a new master within 100 ms, and keep it", master_is_killed},
   {"master-freezes", "the other nodes replace a frozen master within 2.25 s, and keep the new one", master_freezes},
   {"master-is-cut-off", "the other nodes replace a master that is cut off within 2.25 s, and keep the new one",
