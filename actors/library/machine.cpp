@@ -9,6 +9,7 @@
 #include "synod/actors/role/machine/machine_attempt.hpp"
 #include "synod/actors/role/machine/snapshot_stream.hpp"
 #include "synod/actors/role/registry.hpp"
+#include "synod/actors/role/running/fiber.hpp"
 #include "synod/messages/interruption.hpp"
 
 #include <highwayhash/sip_hash.h>
@@ -29,7 +30,7 @@ uint64_t step::random() {
 }
 
 void step::pause() {
-  machine_context::pause();
+  fiber::pause_user_code();
 }
 
 void step::emit_bytes(std::string_view content) {
@@ -144,7 +145,7 @@ public:
 
   void apply(arguments command, reply result, context& at) override {
     while (reading_)
-      context::pause();
+      step::pause();
     auto& entry = entry_of(command);
     if (at.attempt && at.attempt->number() != operation_.attempt)
       operation_ = {at.attempt->number(), last_, writes_, uncommitted_.size()};

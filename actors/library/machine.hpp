@@ -42,7 +42,7 @@ public:
   uint64_t random();
 
   /// Lets the node send heartbeats and votes, while all other commands and reads wait. A long `apply` should call this every few
-  /// milliseconds. Never call it in a `catch` block or a destructor. `describe` may run meanwhile. If the replica discards this
+  /// milliseconds. Never call it in a destructor. `describe` may run meanwhile. If the replica discards this
   /// state instead, the function throws an exception that is no `std::exception`, which `apply` must pass on. A long `query`
   /// calls it as `synod::step::pause()`. A state machine that may block does not need it.
   static void pause();

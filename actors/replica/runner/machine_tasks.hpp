@@ -65,7 +65,7 @@ public:
 private:
   failure_handler on_failure_;
   std::unique_ptr<worker> worker_;
-  fiber stack_;
+  fiber stack_{true};
   kind kind_ = kind::none;
   uint64_t started_ = 0;
   bool is_in_blocking_call_ = false;

@@ -1,8 +1,13 @@
 #include "synod/actors/role/running/fiber.hpp"
 
+#include "synod/actors/role/diagnostics/loop_activity.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
+
 #include <boost/context/fiber.hpp>
 #include <boost/context/protected_fixedsize_stack.hpp>
 
+#include <semaphore>
+#include <thread>
 #include <utility>
 
 // The sanitizers must know the current stack, and Debian's Boost does not report it. These functions are null without them.
@@ -20,6 +25,7 @@ namespace synod {
 namespace {
 
 constinit thread_local fiber* running_fiber = nullptr;
+constinit thread_local const fiber* paused_in_user_code = nullptr;
 
 } // namespace
 
@@ -85,7 +91,38 @@ private:
   bool is_ending_ = false;
 };
 
-fiber::fiber() : contexts_{std::make_unique<contexts>([this] { run_task(); })} {}
+/// Runs the tasks of a fiber in a thread. Either that thread or the fiber's owner runs, but never both.
+class fiber::own_thread {
+public:
+  explicit own_thread(fiber& owner)
+    : thread_{[this, &owner, activity = loop_activity::current] {
+        loop_activity::current = activity;
+        running_fiber = &owner;
+        const signal_stack for_crashes;
+        for (turn_of_task_.acquire(); !is_ending_; leave())
+          owner.run_task();
+      }} {}
+  ~own_thread() {
+    is_ending_ = true;
+    turn_of_task_.release();
+  }
+
+  void enter() {
+    turn_of_task_.release();
+    turn_of_owner_.acquire();
+  }
+  void leave() {
+    turn_of_owner_.release();
+    turn_of_task_.acquire();
+  }
+
+private:
+  std::binary_semaphore turn_of_task_{0}, turn_of_owner_{0};
+  bool is_ending_ = false;
+  std::jthread thread_;
+};
+
+fiber::fiber(bool runs_commands) : runs_commands_{runs_commands}, contexts_{std::make_unique<contexts>([this] { run_task(); })} {}
 
 fiber::~fiber() {
   abandon();
@@ -94,14 +131,23 @@ fiber::~fiber() {
 void fiber::start(std::function<void()> task) {
   task_ = std::move(task);
   is_abandoned_ = false;
+  is_in_own_thread_ = runs_commands_ && paused_in_user_code;
+  if (is_in_own_thread_ && !thread_)
+    thread_ = std::make_unique<own_thread>(*this);
   resume();
 }
 
 void fiber::resume() {
-  is_paused_ = false;
-  auto* outer = std::exchange(running_fiber, this);
-  contexts_->swap();
-  running_fiber = outer;
+  is_paused_ = is_in_user_code_ = false;
+  if (is_in_own_thread_) {
+    thread_->enter();
+  } else {
+    auto* outer = std::exchange(running_fiber, this);
+    contexts_->swap();
+    running_fiber = outer;
+    if (runs_commands_ && (is_in_user_code_ || paused_in_user_code == this))
+      paused_in_user_code = is_in_user_code_ ? this : nullptr;
+  }
   if (failure_)
     std::rethrow_exception(std::exchange(failure_, nullptr));
 }
@@ -127,9 +173,18 @@ void fiber::pause(std::string_view activity) {
     return;
   self->activity_ = activity;
   self->is_paused_ = true;
-  self->contexts_->swap();
+  if (self->is_in_own_thread_)
+    self->thread_->leave();
+  else
+    self->contexts_->swap();
   if (self->is_abandoned_)
     throw abandoned{};
+}
+
+void fiber::pause_user_code() {
+  if (running_fiber)
+    running_fiber->is_in_user_code_ = true;
+  pause();
 }
 
 } // namespace synod

@@ -311,4 +311,45 @@ TEST_CASE("a command without words fails like any other wrong command") {
   CHECK_THROWS_AS(call.get(), not_performed);
 }
 
+namespace {
+
+struct sum_in_steps {
+  bool is_in_catch_block;
+};
+
+struct pausing {
+  static int64_t sum() {
+    static thread_local std::vector<int64_t> buffer;
+    buffer.clear();
+    for (int i = 0; i < 100; ++i) {
+      buffer.push_back(4);
+      step::pause();
+    }
+    return std::ranges::fold_left(buffer, int64_t{0}, std::plus{});
+  }
+  int64_t apply(const sum_in_steps& command) {
+    if (!command.is_in_catch_block)
+      return total += sum();
+    try {
+      throw std::vector<int64_t>(1000, 1);
+    } catch (const std::vector<int64_t>& thrown) {
+      auto added = sum();
+      return total += added * thrown.back();
+    }
+  }
+  int64_t query(const value&) const { return total; }
+
+  int64_t total = 0;
+};
+
+} // namespace
+
+TEST_CASE("replicas in one process share neither thread_local variables nor caught exceptions while a command pauses") {
+  local_cluster cluster{machine<pausing>("pausing").command<sum_in_steps>("sum").command<value>("value"), 3};
+  for (size_t i = 1; i <= 12; ++i)
+    CHECK(cluster[i % 3].client().call(sum_in_steps{i % 2 == 0}).get() == static_cast<int64_t>(400 * i));
+  for (size_t i = 0; i < 3; ++i)
+    CHECK(cluster[i].client().call(value{}).get() == 4800);
+}
+
 } // namespace synod::embedding_test
