@@ -10,6 +10,7 @@ namespace synod {
 
 namespace {
 
+constexpr std::string_view notification_path = "notification ";
 constexpr auto how_to_append =
   "Fields can only be appended, with a new version: add .field<TYPE>(\"NAME\", synod::since{VERSION}) to the machine";
 constexpr auto how_to_change = "Released fields, enumerators and the list of a variant's alternatives must stay as they are: "
@@ -32,7 +33,7 @@ bool is_in_scope(std::string_view path, layout::scope compared) {
     return compared == all || compared == stored;
   if (path.starts_with("state"))
     return compared != calls;
-  return compared == all || compared == calls || path.starts_with("write ") || path.starts_with("notification ");
+  return compared == all || compared == calls || path.starts_with("write ") || path.starts_with(notification_path);
 }
 
 std::optional<std::string> first_unmatched_entry(const layout& first, std::string_view first_name, const layout& second,
@@ -63,6 +64,15 @@ std::optional<std::string> first_unmatched_entry(const layout& first, std::strin
                        is_missing ? how_to_append : how_to_change);
   }
   return std::nullopt;
+}
+
+/// Returns the first notification that only `first` declares, or null.
+const layout::entry* extra_notification(const layout& first, const layout& second) {
+  auto found = std::ranges::find_if(first.entries, [&](auto& entry) {
+    return entry.path.starts_with(notification_path) && !entry.path.contains('/')
+           && !std::ranges::contains(second.entries, entry.path, &layout::entry::path);
+  });
+  return found == first.entries.end() ? nullptr : &*found;
 }
 
 } // namespace
@@ -97,11 +107,17 @@ std::optional<std::string> layout_conflict(std::string_view own, std::string_vie
   auto here = layout::parse(own), there = layout::parse(other);
   if (!here || !there)
     return fmt::format("the description of the types in {} is malformed", here ? other_name : "this program");
-  if (compared == layout::scope::calls && here->version <= there->version) // The node may emit the type without declaring it.
-    for (auto& entry : here->entries)
-      if (entry.path.starts_with("notification ") && entry.path.find('/') == entry.path.npos
-          && !std::ranges::contains(there->entries, entry.path, &layout::entry::path))
-        return fmt::format("the machine of {} lacks .notification<{}>()", other_name, entry.owner);
+  auto *only_here = extra_notification(*here, *there), *only_there = extra_notification(*there, *here);
+  if (compared == layout::scope::calls && only_here
+      && here->version <= there->version) // The node may emit it without declaring it.
+    return fmt::format("the machine of {} lacks .notification<{}>()", other_name, only_here->owner);
+  // Any release may add a declaration, so only two different ones show that a name has changed.
+  if (compared != layout::scope::calls && only_here && only_there)
+    return fmt::format(
+      "this program declares the notification \"{}\", but {} has \"{}\" instead. A released notification must keep "
+      "its name, which includes its namespace: in the later release, give the type the member static constexpr auto "
+      "notification_name with the earlier name. If the earlier type is unrelated, keep declaring it",
+      only_here->path.substr(notification_path.size()), other_name, only_there->path.substr(notification_path.size()));
   auto problem = first_unmatched_entry(*here, "this program", *there, other_name, compared);
   return problem ? problem : first_unmatched_entry(*there, other_name, *here, "this program", compared);
 }
