@@ -49,7 +49,8 @@ void run_handshake(int socket, link_handshake& handshake) {
 
 class connector : public connector_actor::base {
 public:
-  connector(caf::actor_config& config, link_handshake::options opts) : connector_actor::base{config}, options_{std::move(opts)} {}
+  connector(caf::actor_config& config, link_handshake::options opts, name_lookup lookup)
+    : connector_actor::base{config}, options_{std::move(opts)}, lookup_{lookup} {}
 
   const char* name() const override { return "connector"; }
 
@@ -69,7 +70,7 @@ private:
     if (other_ && !remote_link::is_gone(other_) && to_string(where) == to_string(where_))
       return {};
     drop();
-    auto connected = connect_to(where, connect_limit);
+    auto connected = connect_to(where, connect_limit, lookup_);
     if (!connected)
       return caf::make_error(caf::sec::cannot_connect_to_node, text_of(connected.error()));
     auto socket = *connected;
@@ -93,6 +94,7 @@ private:
   void drop() { remote_link::close_of(std::exchange(other_, nullptr)); }
 
   link_handshake::options options_;
+  name_lookup lookup_;
   endpoint where_;              // the address of the current link
   caf::strong_actor_ptr other_; // the node actor at that address
 };
@@ -102,7 +104,8 @@ private:
 connector_actor spawn_connector(caf::actor_system& system, std::shared_ptr<const cluster_keys> keys, const std::string& name,
                                 const std::string& expected) {
   return system.spawn<connector, caf::detached + caf::hidden>(
-    link_handshake::options{std::move(keys), name, to_string(system.node()), expected});
+    link_handshake::options{std::move(keys), name, to_string(system.node()), expected},
+    name.empty() ? name_lookup::patient : name_lookup::limited); // A tool tries only once.
 }
 
 } // namespace synod

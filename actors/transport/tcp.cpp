@@ -13,14 +13,18 @@
 
 #include <cerrno>
 #include <cstring>
+#include <future>
+#include <map>
 #include <memory>
+#include <mutex>
+#include <thread>
 #include <utility>
 
 namespace synod {
 
 namespace {
 
-using address_list = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
+using address_list = std::shared_ptr<addrinfo>;
 
 /// Returns the TCP addresses of `where`.
 caf::expected<address_list> addresses_of(const endpoint& where, int flags) {
@@ -31,6 +35,33 @@ caf::expected<address_list> addresses_of(const endpoint& where, int flags) {
   if (auto failure = ::getaddrinfo(where.host.c_str(), std::to_string(where.port).c_str(), &hints, &found); failure != 0)
     return runtime_failure("the name " + where.host + " does not resolve (" + ::gai_strerror(failure) + ")");
   return address_list{found, ::freeaddrinfo};
+}
+
+/// Nothing can interrupt `getaddrinfo`, so it runs in a thread that nobody waits for. A later call takes over a lookup that has
+/// exceeded its limit, because a slow name server would otherwise never help. Bound: one lookup for each address.
+caf::expected<address_list> addresses_within(const endpoint& where, std::chrono::milliseconds limit) try {
+  if (auto numeric = addresses_of(where, AI_NUMERICHOST))
+    return numeric;
+  static std::mutex mutex;
+  static auto& pending =
+    *new std::map<std::string, std::shared_future<caf::expected<address_list>>>; // A node may outlast `exit`.
+  auto key = std::to_string(::getpid()) + " " + to_string(where);                // A forked child lacks the threads.
+  std::unique_lock guard{mutex};
+  if (!pending.contains(key)) {
+    std::packaged_task task{[where] { return addresses_of(where, 0); }};
+    auto result = task.get_future();
+    std::thread{std::move(task)}.detach();
+    pending.emplace(key, std::move(result));
+  }
+  auto lookup = pending.at(key);
+  guard.unlock();
+  if (lookup.wait_for(limit) != std::future_status::ready)
+    return runtime_failure("the name server does not answer for " + where.host);
+  guard.lock();
+  pending.erase(key);
+  return lookup.get();
+} catch (const std::system_error& why) {
+  return runtime_failure("cannot look up " + where.host + ": " + why.what());
 }
 
 int new_socket(const addrinfo& address) {
@@ -173,8 +204,8 @@ void acknowledge_now(int socket) {
   ::setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
-caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit) {
-  auto all = addresses_of(where, 0);
+caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit, name_lookup lookup) {
+  auto all = lookup == name_lookup::limited ? addresses_within(where, limit) : addresses_of(where, 0);
   if (!all)
     return all.error();
   auto failure = EADDRNOTAVAIL;

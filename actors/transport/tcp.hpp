@@ -66,7 +66,10 @@ void limit_unsent(int socket, int bytes);
 /// Acknowledges the received bytes now, instead of with the next reply.
 void acknowledge_now(int socket);
 
+/// A caller that repeats its attempts can limit the wait for the name server.
+enum class name_lookup : uint8_t { patient, limited };
+
 /// Returns a connected socket, or the error. Blocks for at most `limit` per address of the host, after name resolution.
-caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit);
+caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit, name_lookup lookup = name_lookup::patient);
 
 } // namespace synod

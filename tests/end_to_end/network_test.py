@@ -7,12 +7,14 @@ The scenarios of regression-sim check how soon service returns, and that leaders
 
 import os
 import random
+import socket
 import subprocess
 import time
 
 import pytest
 import redis
 
+from cluster import Cluster
 from hosts import HOSTS, OUTAGES, TAG
 from network import ip
 
@@ -185,3 +187,21 @@ def test_a_reset_connection_causes_no_election(hosts):
         hosts.increment("abc"[i % 3], i, 15)
     assert hosts.logged("lost connection to node") > 0, "the nodes have noticed no reset"
     assert hosts.logged("leader is active") == elections, "a reset connection caused an election"
+
+
+def test_the_status_names_a_silent_name_server(start_hosts, start, scratch):
+    name_server = start(socket.socket(type=socket.SOCK_DGRAM))
+    name_server.bind(("127.0.0.1", 53))
+    with open(scratch + "/resolv.conf", "w") as file:
+        file.write("nameserver 127.0.0.1\noptions timeout:30\n")
+    cluster = start(Cluster(secret="a secret of this test only"))
+    cluster.wait_for_service()
+    subprocess.run(["mount", "--bind", file.name, "/etc/resolv.conf"], check=True)
+    cluster.kill("a", "c")
+    with open(cluster.config) as right, open(cluster.config + ".named", "w") as named:
+        named.write(right.read().replace(cluster.peer_address("c"), "c.synod.test:7101"))
+    cluster.launch("a", config=named.name)
+    cause = "the name server does not answer for c.synod.test"
+    wait_until(lambda: cluster.logged("a", cause), "the log has no cause", 25)
+    assert cause in str(cluster.status()["a"])
+    assert cluster.terminate("a") == 0
