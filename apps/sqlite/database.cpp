@@ -132,7 +132,10 @@ public:
       wants_commit_ = checkpoints_->truncate(mark) == checkpoints::outcome::hindered || has_shrunk;
     else
       checkpoints_->run_if_due(mark);
-    hindered_commits_ = checkpoints_->is_wal_large() && exports_.use_count() == 1 ? hindered_commits_ + 1 : 0;
+    if (!checkpoints_->is_wal_large() || exports_.use_count() > 1)
+      wal_large_since_.reset();
+    else if (!wal_large_since_)
+      wal_large_since_ = std::chrono::steady_clock::now();
     begin();
   }
 
@@ -149,8 +152,10 @@ public:
   /// Returns whether the database has no tables, and nothing depends on its file.
   bool is_unused() const { return !has_uncommitted_writes_ && exports_.use_count() == 1 && !has_user_schema(connection_); }
   bool wants_commit() const { return wants_commit_; }
-  /// Such commits are at least 200 ms apart, so no query of this replica lasts for all of them.
-  bool is_wal_pinned() const { return hindered_commits_ > 2 * options_.max_query_time / std::chrono::milliseconds{200}; }
+  /// No query of this replica lasts that long.
+  bool is_wal_pinned() const {
+    return wal_large_since_ && std::chrono::steady_clock::now() - *wal_large_since_ > 2 * options_.max_query_time;
+  }
   /// Returns an object that an export must keep, because it pins the WAL too.
   std::shared_ptr<const void> export_token() const { return exports_; }
 
@@ -403,7 +408,7 @@ private:
   bool has_uncommitted_writes_ = false;
   bool wants_commit_ = false;
   bool has_used_host_zone_ = false;
-  int64_t hindered_commits_ = 0; // in a row
+  std::optional<std::chrono::steady_clock::time_point> wal_large_since_; // at each commit since then
   std::shared_ptr<const void> exports_ = std::make_shared<int>();
 };
 
