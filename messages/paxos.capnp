@@ -26,6 +26,7 @@ struct Batch {
   hashKeyLow @9 :UInt64;     # with `hashKeyHigh`: the cluster's hash_key (hash_key.hpp); counts only while the cluster awaits one
   hashKeyHigh @10 :UInt64;
   memoryBytes @11 :UInt64;   # of the smallest voting replica, while a restored cluster gets its members; otherwise 0
+  era @12 :UInt64;           # from rules 3 on: the proposer's cluster id while the state has another era (notification_log.hpp); or 0
   enum Comparison {
     none @0;
     routine @1;

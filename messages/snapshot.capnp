@@ -40,6 +40,11 @@ struct SnapshotHead {
   failures @17 :import "interruption.capnp".FailureHistory; # not set until an operation has failed in place
   hashKeyLow @18 :UInt64;    # with `hashKeyHigh`: the cluster's hash_key (hash_key.hpp); both are 0 if it has none
   hashKeyHigh @19 :UInt64;
+  eras @20 :List(Era);       # in order (notification_log.hpp); not set before the first one
+  struct Era {
+    firstSlot @0 :UInt64;
+    id @1 :UInt64;
+  }
 }
 
 struct SnapshotSessions {

@@ -24,7 +24,8 @@ namespace synod {
 /// stop. Until then, batches have no engine, and the replica holds all writes back. A membership change still works.
 ///
 /// The first batch also has a random `hash_key`, if the state machine wants one. An older cluster that needs the key only for
-/// random numbers gets it with its first batch of rules 3. The first batches after a restore have the `restored_memory`.
+/// random numbers gets it with its first batch of rules 3. The first batches after a restore have the `restored_memory`, and
+/// start an era of the `notification_log`.
 ///
 /// Bound: one entry for each connected replica.
 class batch_stamps {
@@ -39,18 +40,20 @@ public:
     engine_choice engine{};
     hash_key key_for_hashes{};
     uint64_t memory_bytes = 0;
+    uint64_t era = 0;
   };
 
   /// `state`, `clock` and `schedule` must outlive this object. This release supports the versions up to `newest`.
   batch_stamps(const replicated_state& state, log_clock& clock, comparison_schedule& schedule, cluster_version newest,
-               std::function<uint64_t()> random, event_reporter events = {}, restored_memory memory = {})
+               std::function<uint64_t()> random, event_reporter events = {}, restored_memory memory = {}, uint64_t cluster_id = 0)
     : state_{state},
       schedule_{schedule},
       events_{events},
       clock_{clock},
       newest_{newest},
       random_{std::move(random)},
-      memory_{memory} {}
+      memory_{memory},
+      cluster_id_{cluster_id} {}
 
   /// Stores what the replica of `node` supports. A version that is not set removes the entry.
   void on_peer(node_id node, cluster_version newest, engine_version engine = 0, uint64_t voter_memory_bytes = 0) {
@@ -78,13 +81,15 @@ public:
     auto is_requested =
       raise_.is_set() || requested_engine_.number != 0 || (memory_bytes != 0 && memory_bytes != proposed_memory_bytes_);
     auto needs_key = (!state_.version.is_set() && state_.machine.traits().hashing) || state_.awaits_secret(next_version().rules);
+    auto needs_era = next_version().rules >= notification_log::first_rules_with_eras && state_.notifications.era() != cluster_id_;
     return stamp{*time,
                  next_version(),
                  schedule_.next(snapshot_is_near, now),
                  (deadline && *deadline <= *time) || is_requested || schedule_.needs_batch(now),
                  next_engine().value_or(engine_choice{}),
                  needs_key ? hash_key::draw(random_) : hash_key{},
-                 memory_bytes};
+                 memory_bytes,
+                 needs_era ? cluster_id_ : 0};
   }
 
   /// Returns whether writes must wait for the choice of the engine.
@@ -155,6 +160,7 @@ private:
   cluster_version newest_;
   std::function<uint64_t()> random_;
   restored_memory memory_;
+  uint64_t cluster_id_;
   uint64_t proposed_memory_bytes_ = 0;
   cluster_version raise_;
   engine_choice requested_engine_;

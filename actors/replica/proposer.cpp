@@ -102,6 +102,7 @@ message<schema::Pvalue> proposer::form_batch(const std::vector<request>& batch, 
   current.engine.write(value);
   current.key_for_hashes.write(value);
   value.setMemoryBytes(current.memory_bytes);
+  value.setEra(current.era);
   value.setComparison(current.comparison);
   auto list = value.initRequests(static_cast<unsigned>(batch.size()));
   for (unsigned i = 0; i < list.size(); ++i)

@@ -47,6 +47,7 @@ public:
     engine_choice engine{};
     hash_key key_for_hashes{};
     uint64_t memory_bytes = 0;
+    uint64_t era = 0;
     schema::Batch::Comparison comparison = schema::Batch::Comparison::NONE;
     bool should_fill_window = false; ///< with no-ops, if requests are lacking
   };

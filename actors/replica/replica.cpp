@@ -277,6 +277,7 @@ proposer::replica_view replica::view_for_proposer(const batch_stamps::stamp& sta
           .engine = stamp.engine,
           .key_for_hashes = stamp.key_for_hashes,
           .memory_bytes = stamp.memory_bytes,
+          .era = stamp.era,
           .comparison = stamp.comparison,
           // A blocked replica keeps all that it has proposed. With a full window, the leader turns to another replica.
           .should_fill_window = requests_.bytes() >= options_.waiting_limit_bytes && waits(now).fill_window()};

@@ -281,13 +281,15 @@ private:
   proposer proposer_{options_, requests_};
   decisions decisions_{options_.decision_limits()};
   log_clock log_clock_;
+  std::chrono::nanoseconds started_at_ = environment_->boot_clock();
   batch_stamps stamps_{execution_->state(),
                        log_clock_,
                        comparison_schedule_,
                        execution_->state().newest_version(),
                        [this] { return environment_->random(); },
                        events_,
-                       options_.memory_after_restore};
+                       options_.memory_after_restore,
+                       options_.snapshots.origin.cluster_id};
   read_rounds read_rounds_{execution_->members(), options_.waiting_limit_bytes};
   read_service reads_{*environment_, read_rounds_, *execution_, runner_, comparison_.digests(), outbox_};
   catch_up catch_up_{execution_->members(), options_.window, options_.node, events_};

@@ -46,7 +46,10 @@ void notification_log::end_tentative(bool is_undone) {
 
 /// The result is never 0, which would disable the check.
 uint64_t notification_log::checksum_of(const position& at, std::string_view content) const {
-  return hash_for_digest(content, last_.checksum ^ (at.slot << 32 | at.slot >> 32) ^ at.index) | 1;
+  auto seed = last_.checksum ^ (at.slot << 32 | at.slot >> 32) ^ at.index;
+  for (auto era = eras_.rbegin(); era != eras_.rend() && era->slot > last_.slot; ++era)
+    seed += era->slot <= at.slot ? era->id : 0;
+  return hash_for_digest(content, seed) | 1;
 }
 
 void notification_log::append(const packed_notification& added) {
@@ -114,6 +117,24 @@ std::deque<notification_log::part> notification_log::kept() const {
   for (auto next = kept_bytes() > 0 ? segment_at(kept_offset_) : segments_.end(); next != segments_.end(); ++next)
     parts.push_back({next->packed, parts.empty() ? kept_offset_ - next->offset : 0, next->packed->size()});
   return parts;
+}
+
+void notification_log::write(schema::SnapshotHead::Builder to) const {
+  last_dropped_.write(to.initLastDropped());
+  if (eras_.empty())
+    return;
+  auto list = to.initEras(static_cast<unsigned>(eras_.size()));
+  for (unsigned i = 0; i < list.size(); ++i) {
+    list[i].setFirstSlot(eras_[i].slot);
+    list[i].setId(eras_[i].id);
+  }
+}
+
+void notification_log::begin_restore(schema::SnapshotHead::Reader from) {
+  last_ = last_dropped_ = position::of(from.getLastDropped());
+  eras_.clear();
+  for (auto stored : from.getEras())
+    eras_.push_back({stored.getFirstSlot(), stored.getId()});
 }
 
 bool notification_log::restore(std::string_view packed) {

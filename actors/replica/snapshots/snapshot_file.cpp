@@ -95,7 +95,7 @@ public:
         return wrong("the header has no configuration");
       into->sessions.restore_clock(head->getSessionsExpiredAt());
       into->singletons.restore(*head);
-      into->notifications.restore_last_dropped(position::of(head->getLastDropped()));
+      into->notifications.begin_restore(*head);
       if (auto version = cluster_version::of(*head); version.is_set()) {
         if (auto why_not = into->cannot_use(version))
           return needs_other_program(*why_not);
@@ -439,7 +439,7 @@ state_snapshot::state_snapshot(const replicated_state& state, const snapshot_ori
   state.singletons.write(*head_);
   if (!state.failures.latest.empty())
     state.failures.write(head_->initFailures());
-  state.notifications.last_dropped().write(head_->initLastDropped());
+  state.notifications.write(*head_);
 }
 
 template <class S>

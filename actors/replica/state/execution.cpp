@@ -124,6 +124,7 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
   adopt_version(batch);
   adopt_engine(batch);
   log_time = std::max(log_time, bounded_time(batch.getTime()));
+  notifications.begin_era(slot_out, batch.getEra());
   notifications.begin_batch(slot_out, log_time);
   notifications.keep(machine.traits().kept_notification_bytes);
   context_ = batch_context();

@@ -66,6 +66,7 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
     machine_.use_hash_key(hash_key_ = hash_key::of(batch));
   if (!hash_key_.is_set() && machine_.traits().needs_secret && batch.getRules() >= hash_key::first_rules_for_random)
     hash_key_ = hash_key::of(batch);
+  checksums_.begin_era(slot, batch.getEra());
   version_ = cluster_version::higher(version_, cluster_version::of(batch));
   engine_ = engine_choice::later(engine_, engine_choice::of(batch));
   if (slot % digest_every == 0 || state_bytes_ < max_small_bytes_)

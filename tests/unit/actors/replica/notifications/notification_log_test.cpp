@@ -75,7 +75,9 @@ TEST_CASE("a snapshot has the notifications that were kept at its start, and a p
   auto shared = fill(old_log, 1, 200);
   auto parts = old_log.kept();
   auto digest = old_log.digest();
-  restored.restore_last_dropped(old_log.last_dropped());
+  builder<schema::SnapshotHead> head;
+  old_log.write(*head);
+  restored.begin_restore(head->asReader());
   auto lost = fill(old_log, 200, 210);
   for (auto& part : parts)
     REQUIRE(restored.restore(part.packed()));
