@@ -13,10 +13,17 @@ message<schema::RoleStatus> replica::status() const {
   auto performed = execution_->commands_performed(), collisions = proposer_.collisions();
   auto judged = condition(clock().now());
   auto lacks_hash_key = state.machine.traits().hashing && state.version.is_set() && !state.key_for_hashes.is_set();
+  auto proven = reads_.local().proven();
+  auto age = std::chrono::ceil<std::chrono::milliseconds>(environment_->boot_clock() - proven.value_or(started_at_));
+  // A replica without a leader cannot know whether the others have passed it.
+  auto unknown_lag = leader_.is_alive(clock().now()) ? decltype(age){0} : std::min<decltype(age)>(age, std::chrono::minutes{1});
   all.gauge("slot_in", proposer_.slot_in(), "The next slot for a proposal")
     .gauge("slot_out", slot_out(), "All lower slots are performed")
     .gauge("missing slots", is_loading() ? 0 : gap().missing(), "Slots that are known to be decided and are not performed")
-    .gauge("lag", condition_.observed_lag(slot_out()), "Time since most other replicas have passed this one; at most a minute")
+    .gauge("lag", std::max(condition_.observed_lag(slot_out()), unknown_lag),
+           "Time since most other replicas have passed this one, or may have if it has no leader; at most a minute")
+    .gauge("local read age", age,
+           "The state has all writes that were acknowledged this long ago; at first the time since the start")
     .gauge("proposals", proposer_.in_flight(), "Proposals without a decision")
     .gauge("proposals limit", options_.window, "Limit for proposals without a decision (WINDOW)")
     .gauge("waiting decision bytes", in_bytes(decisions_.bytes()), "Decisions that wait for earlier slots")

@@ -88,6 +88,17 @@ def test_a_short_loss_of_all_packets_disconnects_no_client(hosts):
     assert hosts.logged("disconnects its clients") == 0
 
 
+def test_the_metrics_of_an_isolated_node_show_its_age(hosts):
+    def seconds(name):
+        return next(float(line.split()[-1]) for line in page(hosts, "c", "metrics").splitlines() if line.startswith(name))
+
+    names = ["synod_replica_lag_seconds", "synod_replica_local_read_age_seconds"]
+    hosts.cut("c")
+    wait_until(lambda: min(map(seconds, names)) >= 3, "both metrics grow", PATIENCE)
+    hosts.heal("c")
+    wait_until(lambda: max(map(seconds, names)) < 1, "both metrics fall", PATIENCE)
+
+
 def test_a_node_that_returns_before_its_address_for_clients_keeps_running(start_hosts):
     hosts = start_hosts(ports='resp = "127.0.0.1:7201"')
     hosts.increment("a", 1, PATIENCE)
