@@ -68,7 +68,7 @@ caf::expected<replica::recovered> recover_replica(environment& here, const repli
   else if (stored->is_quarantined() && (*has_database || !found->kept.empty()))
     here.log().error("replica: is quarantined and serves no clients, because its state differs from that of a majority; the "
                      "runbook has the repair");
-  auto frontier = frontier_files::open(here.files(), here.pages(), here.data_directory(), options.node);
+  auto frontier = frontier_files::open(here.files(), here.pages(), here.data_directory(), options.node, here.program_id());
   if (!frontier)
     return frontier.error();
   return replica::recovered{std::move(*found), stored ? std::move(*stored) : state_comparison{}, std::move(*frontier)};

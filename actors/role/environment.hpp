@@ -13,6 +13,7 @@
 #include <caf/actor_clock.hpp>
 #include <caf/all.hpp>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
@@ -115,6 +116,8 @@ public:
   virtual void watch_operations(const std::shared_ptr<operation_tracker>& /*tracker*/) {}
   /// Returns the memory of this host that outlasts the process, or null if the replica needs none. Thread-safe.
   virtual shared_pages* pages() { return nullptr; }
+  /// Returns a number that changes when an operator installs another program, or 0.
+  virtual uint64_t program_id() const { return 0; }
   /// Returns the same object to all replicas of a process.
   virtual retry_gate& retries() { return retries_; }
 
@@ -130,9 +133,13 @@ public:
 
   paxos_hooks& hooks() { return hooks_; }
 
+  /// Returns a flag that is false while the node runs, but is no member. The node actor sets it, and any thread may read it.
+  const std::shared_ptr<std::atomic<bool>>& is_member() const { return is_member_; }
+
 private:
   paxos_hooks hooks_;
   retry_gate retries_;
+  std::shared_ptr<std::atomic<bool>> is_member_ = std::make_shared<std::atomic<bool>>(true);
 };
 
 using environment_ptr = std::shared_ptr<environment>;

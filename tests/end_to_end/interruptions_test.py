@@ -230,6 +230,32 @@ def test_the_status_names_a_node_without_a_page(mounts, serving, monkeypatch):
     assert "/dev/shm: Read-only file system" in cluster.problems()["no-shared-page"]
 
 
+@pytest.mark.long
+def test_a_runtime_directory_that_each_restart_deletes_is_reported_and_avoided(mounts, supervised, monkeypatch):
+    subprocess.run(["mount", "-t", "tmpfs", "none", "/dev/shm"], check=True)
+    like_systemd = 'export RUNTIME_DIRECTORY=/dev/shm/$0; rm -rf /dev/shm/$0; mkdir /dev/shm/$0; exec "$@"'
+    monkeypatch.setattr(Counters, "command_prefix", lambda _, node: ["sh", "-c", like_systemd, node])
+    cluster = supervised("typed")
+    for node in "abc":
+        cluster.kill(node)
+        cluster.start(node)
+        cluster.wait_for_service()
+        assert cluster.call(node, "ADD", 0) == 1
+    assert "was deleted, although the host has not restarted" in cluster.problems()["no-shared-page"]
+    assert cluster.start_breaking("kill")().startswith(CRASHED)
+    assert cluster.call("a", "ADD", 1) == 2
+
+
+def test_a_copy_on_the_same_host_leaves_the_page_of_the_original(serving):
+    cluster = serving(Counters("typed", layout={"a": EVERY_ROLE}))
+    page = cluster.page("a")
+    with Counters("typed", layout={"a": EVERY_ROLE}) as copy:
+        shutil.copytree(cluster.data("a"), copy.data("a"))
+        copy.start("a")
+        assert copy.terminate("a") == 0
+    assert os.path.exists(page)
+
+
 def test_a_pause_of_all_hosts_does_not_count_towards_the_limit(supervised):
     cluster = supervised("typed", "6s")
     outcome = cluster.start_breaking("pause")

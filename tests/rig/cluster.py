@@ -31,6 +31,12 @@ def check(condition, text):
         raise Failure(text)
 
 
+def forget_boot(note):
+    """Makes a replica's file `note` look as if the host had restarted."""
+    with open(note, "r+b") as file:
+        os.pwrite(file.fileno(), bytes(8), 72)
+
+
 def wait_until(holds, what, limit=15):
     started = time.monotonic()
     while not holds():
@@ -396,6 +402,7 @@ class Cluster:
     def lose_page(self, name):
         """After `kill`, the node then knows only what it would know after a power cut."""
         os.remove(self.page(name))
+        forget_boot(self.data(name) + "/replica.frontier/note")
 
     def terminate(self, name, limit=10):
         """Stops a node with SIGTERM and returns its exit status."""

@@ -2,18 +2,22 @@
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
+#include "synod/actors/role/machine/snapshot_source.hpp"
 
 #include <kj/io.h>
 #include <spdlog/fmt/fmt.h>
 
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
+#include <fstream>
 
 namespace synod {
 
@@ -48,7 +52,7 @@ caf::expected<std::shared_ptr<operation_page>> create_page(const std::filesystem
   if (file.get() < 0)
     return describe(std::strerror(errno));
   auto is_usable = is_on_tmpfs(file);
-  if (is_usable && (errno = ::posix_fallocate(file, 0, page_file_bytes)) == 0)
+  if (is_usable && ::flock(file, LOCK_EX | LOCK_NB) == 0 && (errno = ::posix_fallocate(file, 0, page_file_bytes)) == 0)
     if (auto page = map_page(file, PROT_READ | PROT_WRITE))
       return page;
   auto problem = describe(is_usable ? std::strerror(errno) : "is not on a tmpfs");
@@ -65,9 +69,11 @@ std::vector<std::filesystem::path> tmpfs_pages::usual_directories() {
   return {std::string{given, std::strcspn(given, ":")}, "/dev/shm"};
 }
 
-caf::expected<shared_pages::named_page> tmpfs_pages::create() {
+caf::expected<shared_pages::named_page> tmpfs_pages::create(uint64_t place) {
   auto token = system_random() | 1;
-  auto page = create_page(path_of_page(directories_.front(), token));
+  auto page = create_page(path_of_page(directories_[place % directories_.size()], token));
+  if (!page && place % directories_.size() != 0)
+    page = create_page(path_of_page(directories_.front(), token));
   if (!page)
     return page.error();
   return named_page{token, std::move(*page)};
@@ -79,9 +85,19 @@ std::shared_ptr<const operation_page> tmpfs_pages::find(uint64_t token) {
     const kj::AutoCloseFd file{::open(path_of_page(directory, token).c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)};
     if (struct stat found{}; ::fstat(file, &found) == 0 && S_ISREG(found.st_mode) && found.st_uid == ::geteuid()
                              && found.st_size == page_file_bytes && is_on_tmpfs(file))
-      return map_page(file, PROT_READ);
+      return ::flock(file, LOCK_SH | LOCK_NB) == 0 ? map_page(file, PROT_READ) : nullptr;
   }
   return nullptr;
+}
+
+bool tmpfs_pages::exists(uint64_t token) {
+  return std::ranges::any_of(directories_,
+                             [&](auto& directory) { return ::access(path_of_page(directory, token).c_str(), F_OK) == 0; });
+}
+
+uint64_t tmpfs_pages::boot_id() {
+  std::string text;
+  return std::ifstream{"/proc/sys/kernel/random/boot_id"} >> text ? hash_for_digest(text) | 1 : 0;
 }
 
 void tmpfs_pages::remove(uint64_t token) {

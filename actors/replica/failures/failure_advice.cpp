@@ -70,7 +70,8 @@ std::string for_other_group() {
 
 std::string for_missing_page(const std::string& why) {
   return fmt::format("the replica of this node cannot keep a page of shared memory ({}), so after a kill of its process, a "
-                     "crashing command may need a restore; set RUNTIME_DIRECTORY to a directory on a tmpfs, and restart the node",
+                     "crashing command may need a restore; set RUNTIME_DIRECTORY to a directory on a tmpfs that "
+                     "outlasts the process, with systemd by RuntimeDirectoryPreserve=yes, and restart the node",
                      why);
 }
 

@@ -12,20 +12,14 @@ namespace {
 constexpr const char* abstentions_file = "promises";
 constexpr const char* note_file = "note";
 
-/// The start of the file `note`.
-struct note_block {
-  frontier_note::words note{};
-  uint64_t token = 0;
-};
+} // namespace
 
 /// Returns zeros if the file is unreadable.
-note_block read_note_block(disk& files, const std::filesystem::path& path) {
+frontier_files::note_block frontier_files::read_block(disk& files, const std::filesystem::path& path) {
   note_block found;
   auto file = files.open(path);
   return !file || (*file)->read(0, std::as_writable_bytes(std::span{&found, 1})) ? note_block{} : found;
 }
-
-} // namespace
 
 caf::expected<abstentions> frontier_files::read_abstentions(disk& files, const std::filesystem::path& data_directory,
                                                             node_id owner) {
@@ -51,7 +45,8 @@ caf::expected<abstentions> frontier_files::read_abstentions(disk& files, const s
 
 // A killed process may have left unsynced writes, so this function writes again what it relies on.
 caf::expected<frontier_files::contents> frontier_files::open(disk& files, shared_pages* pages,
-                                                             const std::filesystem::path& data_directory, node_id owner) {
+                                                             const std::filesystem::path& data_directory, node_id owner,
+                                                             uint64_t program_id) {
   frontier_files own{files, pages, data_directory / directory_name, owner};
   if (auto failure = files.make_directory(own.directory_))
     return failure;
@@ -65,41 +60,50 @@ caf::expected<frontier_files::contents> frontier_files::open(disk& files, shared
     failure = own.open_note();
   if (failure)
     return failure;
-  auto [stored_note, old_token] = read_note_block(files, own.directory_ / note_file);
-  auto old_page = pages && old_token != 0 ? pages->find(old_token) : nullptr;
+  auto [stored_note, old] = read_block(files, own.directory_ / note_file);
+  auto old_page = pages && old.token != 0 ? pages->find(old.token) : nullptr;
   auto derived = old_page ? operation_tracker::note_in(*old_page, owner) : std::nullopt;
   contents found{.abstained = std::move(*abstained), .note = derived.value_or(frontier_note::decode(stored_note, owner))};
   found.has_stored_note = found.note != frontier_note{};
   auto words = found.has_stored_note ? found.note.encode(owner) : frontier_note::words{};
-  if (auto& earlier = found.note.interrupted; earlier && !earlier->concerns_replica())
+  if (auto& earlier = found.note.interrupted;
+      earlier && (!earlier->concerns_replica() || (old.program_id != 0 && old.program_id != program_id)))
     earlier.reset();
   if (is_new) // Release 1.0 may have used the data directory, but has finished no operation that can fail in place.
     found.note.frontier = operation_id{1};
+  own.page_ = {0, pages ? pages->boot_id() : 0, old.place, program_id};
+  if (old.token != 0 && old.boot_id != 0 && old.boot_id == own.page_.boot_id && !pages->exists(old.token)) {
+    found.why_no_page = "that of the previous process was deleted, although the host has not restarted";
+    ++own.page_.place;
+  }
   own.create_page(found);
   if (auto problem = own.write_note(words)) {
-    own.remove_page(); // If its token is visible, so is its note.
+    if (own.page_.token != 0) // If its token is visible, so is its note.
+      pages->remove(own.page_.token);
     return problem;
   }
   if (derived)
-    pages->remove(old_token);
+    pages->remove(old.token);
   found.files = std::move(own);
   return found;
 }
 
 void frontier_files::create_page(contents& into) {
-  auto created = pages_ ? pages_->create() : shared_pages::named_page{};
+  auto created = pages_ ? pages_->create(page_.place) : shared_pages::named_page{};
   if (!created)
     into.why_no_page = text_of(created.error());
   if (!created || !created->page)
     return;
   operation_tracker::fill(*created->page, owner_, into.note);
   into.page = created->page;
-  token_ = created->token;
+  page_.token = created->token;
 }
 
+// With the token in the file, the next process would report the page as lost.
 void frontier_files::remove_page() const {
-  if (token_ != 0)
-    pages_->remove(token_);
+  auto stored = read_block(*files_, directory_ / note_file);
+  if (page_.token != 0 && std::exchange(stored.page.token, 0) == page_.token && !write_block(stored))
+    pages_->remove(page_.token);
 }
 
 caf::error frontier_files::create(disk& files, const std::filesystem::path& data_directory, node_id owner,
@@ -109,7 +113,7 @@ caf::error frontier_files::create(disk& files, const std::filesystem::path& data
 }
 
 frontier_note frontier_files::read_note(disk& files, const std::filesystem::path& data_directory, node_id owner) {
-  return frontier_note::decode(read_note_block(files, data_directory / directory_name / note_file).note, owner);
+  return frontier_note::decode(read_block(files, data_directory / directory_name / note_file).note, owner);
 }
 
 caf::error frontier_files::open_note() {
@@ -132,10 +136,13 @@ caf::error frontier_files::store(const abstentions& all) const {
   return write_in_place(*files_, directory_ / abstentions_file, all.to_message(owner_).content());
 }
 
-// A whole block needs no read, so it also replaces an unreadable one.
 caf::error frontier_files::write_note(const frontier_note::words& note) const {
+  return write_block({note, page_});
+}
+
+// A whole block needs no read, so it also replaces an unreadable one.
+caf::error frontier_files::write_block(const note_block& start) const {
   static constexpr std::array<std::byte, disk::block_bytes - sizeof(note_block)> padding{};
-  const note_block start{note, token_};
   const std::span<const std::byte> parts[] = {std::as_bytes(std::span{&start, 1}), padding};
   auto failure = note_->write(0, parts);
   return failure ? failure : note_->sync();

@@ -35,9 +35,13 @@ public:
     std::shared_ptr<operation_page> page{};
   };
 
-  virtual caf::expected<named_page> create() = 0;
-  /// Returns null if the page does not exist, or cannot be trusted.
+  /// A host may have several *places* for pages. Any number selects one of them, and the next number another one.
+  virtual caf::expected<named_page> create(uint64_t place) = 0;
+  /// Returns null if the page does not exist, cannot be trusted, or is still in use, as by the original of a copied directory.
   virtual std::shared_ptr<const operation_page> find(uint64_t token) = 0;
+  virtual bool exists(uint64_t token) = 0;
+  /// Returns a number that changes when the kernel restarts, or 0 if it is unknown.
+  virtual uint64_t boot_id() = 0;
   /// Ignores errors. Pointers to the page stay valid.
   virtual void remove(uint64_t token) = 0;
 

@@ -14,13 +14,15 @@ public:
   /// Hosts need different values of `index`, because a copy of a data directory has a token of another host.
   explicit simulated_pages(uint32_t index) : last_token_{uint64_t{index} << 32} {}
 
-  caf::expected<named_page> create() override {
+  caf::expected<named_page> create(uint64_t) override {
     ++last_token_;
     return named_page{last_token_, pages_[last_token_] = std::make_shared<operation_page>()};
   }
   std::shared_ptr<const operation_page> find(uint64_t token) override {
     return pages_.contains(token) ? pages_.at(token) : nullptr;
   }
+  bool exists(uint64_t token) override { return pages_.contains(token); }
+  uint64_t boot_id() override { return boots_; }
   void remove(uint64_t token) override { pages_.erase(token); }
 
   /// Keeps the present content. The roles of a killed process still run for a moment.
@@ -40,11 +42,16 @@ public:
     auto after = operation_tracker::note_in(*newest->second, owner).value_or(frontier_note{}).interrupted;
     return before && after && after->attempts > before->attempts;
   }
-  void clear() { pages_.clear(); }
+  /// Loses all pages, as a restart of the kernel does.
+  void clear() {
+    pages_.clear();
+    ++boots_;
+  }
 
 private:
   std::map<uint64_t, std::shared_ptr<operation_page>> pages_;
   uint64_t last_token_;
+  uint64_t boots_ = last_token_ + 1;
 };
 
 } // namespace synod::simulation

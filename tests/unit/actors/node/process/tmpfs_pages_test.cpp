@@ -19,7 +19,7 @@ struct one_page {
   ~one_page() { pages.remove(made.token); }
 
   tmpfs_pages pages{{"/dev/shm"}};
-  shared_pages::named_page made = *pages.create();
+  shared_pages::named_page made = *pages.create(0);
   fs::path path = fmt::format("/dev/shm/synod-page-{:016x}", made.token);
 };
 
@@ -32,7 +32,14 @@ TEST_CASE_FIXTURE(one_page, "a page keeps its content until it is removed") {
   CHECK_FALSE(pages.find(made.token));
 }
 
+TEST_CASE_FIXTURE(one_page, "a page in use exists, but no other process gets it") {
+  CHECK(pages.exists(made.token));
+  CHECK_FALSE(pages.find(made.token));
+  CHECK_FALSE(pages.exists(made.token + 1));
+}
+
 TEST_CASE_FIXTURE(one_page, "a file that this user has not created as a page counts as none") {
+  made.page.reset();
   SUBCASE("another size") {
     fs::resize_file(path, 0);
   }
@@ -45,6 +52,7 @@ TEST_CASE_FIXTURE(one_page, "a file that this user has not created as a page cou
     REQUIRE(::mkfifo(path.c_str(), 0600) == 0);
   }
   one_page other;
+  other.made.page.reset();
   SUBCASE("a link") {
     fs::remove(path);
     fs::create_symlink(other.path, path);
@@ -63,10 +71,15 @@ TEST_CASE_FIXTURE(one_page, "a forked child cannot change a page") {
   CHECK(made.page->slot == 0);
 }
 
-TEST_CASE_FIXTURE(one_page, "a page is found in any directory, but created only in the first one") {
+TEST_CASE_FIXTURE(one_page, "a page is found in any directory, and created in that of its place") {
+  made.page.reset();
   tmpfs_pages others{{"/missing", "/dev/shm"}};
   CHECK(others.find(made.token));
-  CHECK(text_of(others.create().error()) == "/missing: No such file or directory");
+  CHECK(text_of(others.create(0).error()) == "/missing: No such file or directory");
+  auto second = others.create(1);
+  REQUIRE(second);
+  CHECK(pages.exists(second->token));
+  pages.remove(second->token);
 }
 
 } // namespace synod::tmpfs_pages_test

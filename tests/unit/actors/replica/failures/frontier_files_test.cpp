@@ -12,11 +12,13 @@ constexpr operation_id risky{5, 1, 2}, after_risky{5, 1, 3};
 const std::string directory = "/data/replica.frontier";
 
 struct host {
+  uint64_t program_id = 1;
+
   /// Starts a process, which ends the previous one like a kill.
   caf::expected<frontier_files::contents> try_start(bool has_pages = true) {
     found = {};
     files = storage.plug();
-    return frontier_files::open(*files, has_pages ? &pages : nullptr, "/data", owner);
+    return frontier_files::open(*files, has_pages ? &pages : nullptr, "/data", owner, program_id);
   }
   frontier_note start(bool has_pages = true) {
     auto opened = try_start(has_pages);
@@ -143,6 +145,33 @@ TEST_CASE_FIXTURE(host, "abstentions that are missing, damaged or foreign stop t
     change([](auto& image) { image[directory + "/promises"].assign(100, std::byte{1}); });
   }
   CHECK(try_start().error() == caf::sec::invalid_argument);
+}
+
+TEST_CASE_FIXTURE(host, "a page that is gone is reported, unless the host has restarted or the process has stopped cleanly") {
+  start();
+  cut_power();
+  start();
+  CHECK(found.why_no_page.empty());
+  found.files->remove_page();
+  start();
+  CHECK(found.why_no_page.empty());
+  for (uint64_t token = 1; token < 10; ++token)
+    pages.remove(token);
+  start();
+  CHECK(found.why_no_page.contains("was deleted"));
+  CHECK(found.page);
+}
+
+TEST_CASE_FIXTURE(host, "another program tries an operation again that has interrupted the previous one") {
+  start();
+  operation_tracker tracker{{owner, found.page}};
+  tracker.set_facts({.can_fail = true});
+  tracker.begin(risky);
+  tracker.freeze(interruption_cause::CRASH);
+  CHECK(start().interrupted);
+  ++program_id;
+  auto note = start();
+  CHECK((!note.interrupted && note.frontier == risky));
 }
 
 } // namespace synod::frontier_files_test
