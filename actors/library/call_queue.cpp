@@ -284,6 +284,7 @@ caf::actor call_queue::attach(const environment_ptr& environment, const cluster&
     group_ = config.group;
     drift_per_million_ = config.options_of("leader").number("lease-clock-drift");
   }
+  is_member_.store(environment->is_member());
   std::vector others{elections_->spawn_caller<caller>(environment, of_elections)};
   if (local_node != 0)
     others.push_back(local_reads()->attach_local(environment, config, local_node));
@@ -369,8 +370,9 @@ void call_queue::release(size_t bytes) {
 
 running_singleton call_queue::start_singleton(std::shared_ptr<call_backend> owner, std::string name, singleton_options options,
                                               singleton_function run) {
-  auto started =
-    singleton_threads::start({owner, elections_.get()}, {std::move(name), options.ttl, drift_per_million_}, std::move(run), log_);
+  auto started = singleton_threads::start(
+    {owner, elections_.get()}, {std::move(name), options.ttl, drift_per_million_, [this] { return is_member_.load()->load(); }},
+    std::move(run), log_);
   std::lock_guard guard{mutex_};
   std::erase_if(singletons_, [](auto& earlier) { return earlier.expired(); });
   singletons_.push_back(started);

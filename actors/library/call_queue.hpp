@@ -66,6 +66,7 @@ private:
   std::shared_ptr<call_queue> elections_; // A second session, so that no load delays the renewal of a tenure.
   int64_t drift_per_million_ = 0;
   std::optional<uint8_t> group_;
+  std::atomic<std::shared_ptr<const std::atomic<bool>>> is_member_; // of the latest start
   std::atomic<bool> is_local_ = false;
   std::atomic<size_t> calls_ = 0; // without a reply
   std::atomic<size_t> bytes_ = 0;

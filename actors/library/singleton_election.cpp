@@ -27,6 +27,9 @@ call_request singleton_election::write(std::string_view command, std::initialize
 std::optional<call_request> singleton_election::next_call(int64_t wall_clock_ms) {
   auto now = clock_();
   auto* holder = std::get_if<holding>(&state_);
+  auto may_hold = options_.may_hold();
+  if (holder && !may_hold)
+    holder->held->end();
   if (in_flight_ || now < next_call_at_ || has_stopped() || (holder && !holder->held->is_held()))
     return std::nullopt;
   call_request request{call_request::kind::read, {std::string{reserved::holder}, options_.name}, no_timeout};
@@ -34,6 +37,9 @@ std::optional<call_request> singleton_election::next_call(int64_t wall_clock_ms)
     request = write(reserved::renew, {holder->held->fencing_token()});
   } else if (auto* ending = std::get_if<releasing>(&state_)) {
     request = write(reserved::release, {ending->token});
+  } else if (!may_hold) {
+    state_ = watching{}; // A later acquisition needs a fresh reading.
+    return std::nullopt;
   } else if (auto seen = std::get<watching>(state_); seen.may_acquire) {
     auto token = std::max(seen.token + 1, wall_clock_ms);
     request = write(reserved::acquire, {seen.token, seen.renewals, token, options_.ttl.count()});

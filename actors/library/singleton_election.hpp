@@ -27,6 +27,8 @@ public:
     std::string name;
     std::chrono::milliseconds ttl;
     int64_t drift_per_million; ///< `lease-clock-drift`
+    /// Returns false while the candidate's node is no member. An operator does not expect any work on such a node.
+    std::function<bool()> may_hold = [] { return true; };
   };
 
   /// Throws `std::invalid_argument` if the name or the ttl is outside its range.

@@ -69,7 +69,8 @@ node_set cluster::nodes_with(const std::string& role) const {
 }
 
 const node_description& cluster::bootstrap_node() const {
-  return *std::ranges::find_if(nodes, &node_description::has_paxos_role);
+  auto found = std::ranges::find_if(nodes, &node_description::has_paxos_role);
+  return found == nodes.end() ? nodes.front() : *found; // A program's list may have only a node without such a role.
 }
 
 configurations cluster::members() const {

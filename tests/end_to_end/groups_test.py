@@ -303,6 +303,12 @@ def test_a_restart_before_the_file_is_edited_does_not_undo_a_move(start):
     cluster.kill("d")
     cluster.start("d")
     assert cluster.ask("d", "status")["groups"] == [0] and cluster.ask("d", "add 1") == 1
+    assert cluster.terminate("d") == 0
+    shutil.rmtree(cluster.data("d") + "/1")
+    cluster.start("d")
+    cluster.must("apply")
+    cluster.await_health()
+    assert cluster.ask("d", "status")["groups"] == [0, 1]
 
 
 def test_a_mix_up_is_refused_and_changes_no_file(start):

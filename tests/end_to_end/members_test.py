@@ -411,3 +411,29 @@ def test_nodes_that_have_all_moved_start_with_the_old_file(cluster):
     wait_until(lambda: not cluster.problems(), "synod-ctl finds the nodes at the addresses of its file")
     assert "other nodes first try" in open(cluster.log("a")).read(), "node a does not log that its address differs"
     print("writes after %.1f s" % time_to_write)
+
+
+def test_one_change_records_swapped_addresses(cluster):
+    for each in "abc":
+        assert cluster.terminate(each) == 0
+    cluster.address = dict(zip("abc", (cluster.address[each] for each in "bca")))
+    cluster.write_config(cluster.config, cluster.layout)
+    cluster.start(*"abc")
+    cluster.wait_for_service()
+    assert "run synod-ctl apply" in cluster.problems()["address-changed"]
+    change(cluster, "apply")
+    wait_until(lambda: not cluster.problems(), "the members have stored the addresses")
+
+
+def test_a_removed_directory_does_not_start(cluster):
+    change(cluster, "remove-node", "c")
+    wait_for_exit(cluster, "c")
+    cluster.launch("c")
+    assert cluster.processes["c"].wait(20) == 2 and cluster.logged("c", "move the data directory aside")
+    cluster.kill("c")
+    os.rename(cluster.data("c"), cluster.data("c") + ".removed")
+    cluster.start("c")
+    refused(cluster, "stop its process", "remove-node", "c")
+    change(cluster, "apply")
+    cluster.kill("a")
+    cluster.wait_for_service("bc")

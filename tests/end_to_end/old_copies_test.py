@@ -8,6 +8,7 @@ import sys
 import time
 
 from cluster import EVERY_ROLE, Cluster, free_ports, wait_until
+from members import change
 
 EXTRA = '[gateway]\nrequest-timeout = "2s"\n'
 
@@ -147,3 +148,31 @@ def test_a_clone_of_a_stopped_node_is_refused():
         os.rename(cluster.data("a") + ".real", cluster.data("a"))
         cluster.start("a")
         cluster.wait_for_service()
+
+
+def test_a_copy_from_before_the_growth_stays_stopped():
+    with Cluster(layout={"a": EVERY_ROLE}) as cluster:
+        cluster.start("a")
+        write(cluster, "a")
+        assert cluster.terminate("a") == 0
+        copy, alone = cluster.dir + "/copy", cluster.dir + "/alone.conf"
+        shutil.copytree(cluster.data("a"), copy)
+        shutil.copy(cluster.config, alone)
+        cluster.start("a")
+        for name in "bc":
+            cluster.layout[name] = EVERY_ROLE
+            cluster.address[name], cluster.resp[name] = free_ports(2)
+        cluster.write_config(cluster.config, cluster.layout)
+        cluster.start("b", "c")
+        change(cluster, "apply")
+        write(cluster, "b")
+        cluster.kill("a")
+        shutil.rmtree(cluster.data("a"))
+        os.rename(copy, cluster.data("a"))
+        cluster.launch("a", config=alone)
+        assert cluster.processes["a"].wait(30) == 2
+        write(cluster, "b")
+        cluster.kill(*"abc")
+        cluster.launch("a", config=alone)
+        assert cluster.processes["a"].wait(30) == 2
+        assert cluster.logged("a", "delete the file " + cluster.data("a") + "/second-cluster") == 2

@@ -233,6 +233,9 @@ std::string describe_omitted(embedding& host, const std::string& node, const clu
 std::string bootstrap(embedding& host, const std::string& node, const cluster& config) {
   if (!status(host, node).members.empty())
     throw not_performed{"cluster '" + config.name + "' exists; nothing was changed"};
+  for (auto* role : {"acceptor", "leader", "replica"})
+    if (config.nodes_with(role).empty())
+      throw not_performed{fmt::format("cluster_options::nodes: no node has the role '{}', which a new cluster needs", role)};
   auto options = until_timeout(host);
   options.is_cancelled = [&] { return host.is_stopping() || !describe_omitted(host, node, config).empty(); };
   ctl::goal_result result{}; // The requests below run outside `with_node`, so that they do not delay a stop.

@@ -18,8 +18,8 @@ struct cluster_node {
 struct cluster_options {
   std::string name;
   /// Only a way to find the cluster, because a data directory knows its members. A node lists itself. While its directory may be
-  /// empty, it also lists a running member. The listed nodes together need each role of Paxos. `basic_node::bootstrap` makes them
-  /// the first members.
+  /// empty, it also lists a running member. `basic_node::bootstrap` makes the listed nodes the first members, and
+  /// needs each role of Paxos among them.
   std::vector<cluster_node> nodes;
   /// Each is like a line of a secret file, with 16 to 1024 bytes. Required unless all addresses are on the loopback.
   std::vector<std::string> secrets{};

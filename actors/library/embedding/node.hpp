@@ -166,13 +166,15 @@ public:
   /// remain. Throws `outcome_unknown` after the client's timeout; another call continues.
   std::string apply() const;
   /// Creates a new cluster from all listed nodes, which must run with empty directories and equal lists, like `synod-ctl init`.
-  /// Waits until they serve writes, and returns a description.
+  /// Waits until each has run for 7 s, because members of an existing cluster may still dial it, and then until they serve
+  /// writes. Returns a description.
   ///
   /// **Call it only on an operator's order, and never at each start.** A node that has lost its directory would otherwise create
   /// a second, empty cluster, and acknowledge writes there.
   ///
-  /// Throws `not_performed` if a listed node belongs or has belonged to a cluster, so also for a second call, and if the cluster
-  /// has groups. Throws `outcome_unknown` after the client's timeout. Provisional: this may change in a minor release.
+  /// Throws `not_performed` if it has permitted nothing: a listed node belongs or has belonged to a cluster, as after an earlier
+  /// call, or does not answer within the client's timeout, or the lists differ, or the cluster has groups. Throws
+  /// `outcome_unknown` for a timeout after the permission. Provisional: this may change in a minor release.
   std::string bootstrap() const;
   /// Adds a running node, or moves or replaces the member of that name. This node must be a member with a replica. The new node
   /// must have started with an empty directory, and must list a member. Waits, returns and throws like `apply`. With groups,

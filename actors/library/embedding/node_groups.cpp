@@ -138,21 +138,21 @@ private:
       throw start_error{fmt::format("{} applies to one group: select it with --group, or in C++ with the option `group`",
                                     options_.on_leader ? "on_leader" : "--export-state"),
                         true};
-    return has_groups(file_) ? without_left_groups(std::move(local)) : local;
+    return has_groups(file_) ? without_left_groups(std::move(local), self.name) : local;
   }
 
   /// The operator edits the file only after remove-node. A restart in between must not undo that move.
-  std::vector<unsigned> without_left_groups(std::vector<unsigned> listed) const {
+  std::vector<unsigned> without_left_groups(std::vector<unsigned> listed, const std::string& name) const {
     local_disk files;
     auto directory = [this](unsigned group) { return directory_of(group_of(file_, group), options_.data_directory); };
     auto remaining = listed;
     std::erase_if(remaining, [&](unsigned group) {
-      auto has_retired = is_retired(files, directory(group));
+      auto has_retired = is_retired(files, directory(group), *group_of(file_, group).find(name));
       if (!has_retired)
         throw_start_error(has_retired.error());
       return *has_retired;
     });
-    if (remaining.empty()) // The node joins again, like one without groups.
+    if (remaining.empty()) // The start then fails, as for a node without groups.
       return listed;
     for (auto group : listed)
       if (!std::ranges::contains(remaining, group))

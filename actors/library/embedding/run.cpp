@@ -349,7 +349,7 @@ std::vector<fs::path> directories_of(const node_program_options& options) {
   return all.empty() && options.group.value_or(0) == 0 ? std::vector<fs::path>{options.data_directory} : all;
 }
 
-/// A node that its cluster file still names joins again. The start reports or heals a file that cannot be read.
+/// For a node that its cluster file still names, the start decides. It also reports or heals a file that cannot be read.
 bool stays_removed(const registry& known, const node_program_options& options, const std::vector<fs::path>& directories) {
   local_disk files;
   if (directories.empty() || !std::ranges::all_of(directories, [&](auto& one) { return membership::has_left(files, one); }))

@@ -48,9 +48,10 @@ singleton_host::singleton_host(caf::actor_config& config, const role_context& co
   : event_based_actor{config},
     context_{context},
     spawn_active_{std::move(spawn_active)},
-    election_{
-      {context.role, context.options.duration(ttl_option), context.self.config->options_of("leader").number("lease-clock-drift")},
-      [host = context.environment] { return host->boot_clock(); }},
+    election_{{context.role, context.options.duration(ttl_option),
+               context.self.config->options_of("leader").number("lease-clock-drift"),
+               [flag = context.environment->is_member()] { return flag->load(); }},
+              [host = context.environment] { return host->boot_clock(); }},
     backend_{lifecycle_, context,
              std::min<std::chrono::milliseconds>(context.options.duration(ttl_option) / 4, std::chrono::seconds{1})} {}
 

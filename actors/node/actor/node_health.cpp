@@ -185,7 +185,7 @@ automatic_raise::outlook node_health::raise_outlook(const change_context& node) 
   if (node.engine_in_use().is_released())
     return {unready, "the engine is released"};
   for (auto& [other, link] : node.links.all()) // A joining node may become a member at any moment.
-    if (link.connection() && !link.connection()->newest.includes(raise_.start().target))
+    if (link.connection() && !node.members.was_removed(other) && !link.connection()->newest.includes(raise_.start().target))
       return {unready, fmt::format("node {} runs another release", link.name)};
   return found;
 }

@@ -1,5 +1,6 @@
 #include "synod/actors/node/actor/node_links.hpp"
 
+#include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/replica_lag.hpp"
 
@@ -16,6 +17,11 @@ constexpr std::chrono::seconds record_number_timeout{1};
 std::string second_process_error(const std::string& name) {
   return fmt::format("another process runs as node '{}' and answers; stop the process that runs on a copy of the data directory",
                      name);
+}
+
+std::string unknown_witness_error(const std::string& sender, const std::string& own) {
+  return fmt::format("node '{}' is not a member here, and has worked with another copy of the data directory of node '{}'",
+                     sender, own);
 }
 
 } // namespace
@@ -115,7 +121,12 @@ void node_links::connect_instead(node_id other) {
     connect(other);
 }
 
+/// A member that has lost its directory dials nobody, and only a dial keeps it from bootstrapping a second cluster. The first
+/// call therefore dials all members. An even earlier dial would collide with those of nodes that start together.
 void node_links::connect_to_absent() {
+  if (std::exchange(is_starting_, false))
+    for (auto& [other, link] : links_.all())
+      connect_instead(other);
   for (auto other : links_.report_absent(actor_.clock().now()))
     connect_instead(other);
 }
@@ -204,6 +215,7 @@ void node_links::search_members() {
 void node_links::on_search_reply(schema::Hello::Reader hello) {
   is_searching_ = false;
   auto reported = configurations_of(hello.getConfigurations());
+  note_other_cluster(hello);
   auto why = check(hello);
   if (!why && has_moved(reported, hello.getId(), address_of(hello)))
     why = "the peer does not run at its stored address, so it may be a clone";
@@ -279,6 +291,7 @@ std::optional<std::string> node_links::check_reply(node_id other, const handle& 
 /// Refuses the sender of a reply, and closes the connection.
 void node_links::disconnect(node_id other, const handle& from, schema::Hello::Reader reply, const std::string& why) {
   events_.refused("hello reply", why, {{"peer", node_ref{other}}});
+  note_other_cluster(reply);
   if (reply.getId() == other || !reply.getJoins()) // `healing` reports a successor.
     links_.note_refusal(other, why, actor_.clock().now());
   // A different node at that address must get no refusal, because it may have a valid link to this node.
@@ -341,6 +354,7 @@ void node_links::answer(const message<schema::Hello>& hello, const handles& role
 void node_links::reject(schema::Hello::Reader hello, const handle& from, const std::string& why, hello_promise promise) {
   events_.refused("hello", why, {{"peer", hello.getNode().cStr()}});
   promise.deliver(hello_.refusing(why, is_voting_copy_), handles{});
+  note_other_cluster(hello);
   if (auto* sender = hello_.sender_of(hello); sender && links_.find(sender->id))
     links_.note_refusal(sender->id, why, actor_.clock().now());
   else
@@ -366,6 +380,12 @@ std::optional<std::string> node_links::check(schema::Hello::Reader hello) const 
   return why ? why : check_address(hello);
 }
 
+void node_links::note_other_cluster(schema::Hello::Reader hello) {
+  if (hello_.is_of_other_cluster(hello, *options_.file))
+    links_.note_other_cluster(fmt::format("node {} at {}", hello.getNode().cStr(), to_string(address_of(hello))),
+                              actor_.clock().now());
+}
+
 /// Returns why either node refuses the other, or `nullopt`. Believes the sender only after it has passed all checks: then this
 /// node exits if it is an older copy, and otherwise learns the sender's configurations and evidence.
 std::optional<std::string> node_links::examine(schema::Hello::Reader hello, const handle& from) {
@@ -381,8 +401,10 @@ std::optional<std::string> node_links::examine(schema::Hello::Reader hello, cons
   if (links_.is_second_process(hello))
     return second_process_error(hello.getNode().cStr());
   if (auto missing = hello_.missing_start(hello)) {
-    if (!hello_.sender_of(hello))
-      return refuse_unknown_witness(hello);
+    if (hello_.proves_second_cluster(hello))
+      return exit_as_second_cluster(hello, from, *missing);
+    if (!hello_.sender_of(hello)) // The sender may have joined a cluster of clones.
+      return unknown_witness_error(hello.getNode().cStr(), members_.self().name);
     exit_as_older_copy(hello.getNode().cStr(), from, *missing);
     return older_copy_error(members_.self().name);
   }
@@ -395,21 +417,24 @@ std::optional<std::string> node_links::examine(schema::Hello::Reader hello, cons
   return std::nullopt;
 }
 
-/// The sender has worked with another copy of this node's directory, but is no member here. It may have joined a cluster of
-/// clones, so this directory gets no mark. But a copy from before the cluster has grown is its own majority, and no member can
-/// refute it. Such a node exits if its own file lists the sender. Returns the reason to refuse the sender.
-std::string node_links::refuse_unknown_witness(schema::Hello::Reader hello) {
-  auto text = fmt::format("node '{}' is not a member here, and has worked with another copy of the data directory of node '{}'",
-                          hello.getNode().cStr(), members_.self().name);
-  auto* listed = options_.file->find(hello.getNode().cStr());
-  auto is_listed = listed && to_string(listed->address) == to_string(address_of(hello));
-  if (is_listed && members_.known().all().latest().quorum().satisfied_by({options_.self}))
-    options_.refuse_directory(
-      fmt::format("{}, so {} may be an older copy, and would serve as a second cluster. If this directory "
-                  "is the latest, remove that node from the list of nodes",
-                  text, options_.directory.string()),
-      false);
-  return text;
+/// A copy from before the cluster has grown is its own majority, so only the mark keeps it from serving after a restart. Returns
+/// the reason to refuse the sender.
+std::string node_links::exit_as_second_cluster(schema::Hello::Reader hello, const handle& from,
+                                               directory_history::start missing) {
+  auto mark = options_.directory / data_directory::second_cluster_file;
+  auto proof = fmt::format("node {} at {} has worked with a later copy of the data directory of node {}", hello.getNode().cStr(),
+                           to_string(address_of(hello)), members_.self().name);
+  auto text = proof + "; " + second_cluster_error(mark, options_.file->is_from_program);
+  // The write blocks the loop on purpose: no role may take another step.
+  if (auto failure = write_atomically(*options_.files, mark, std::as_bytes(std::span{text})))
+    text += ". Do not start this node again, because that file cannot be written: " + text_of(failure);
+  if (hello_.sender_of(hello)) {
+    options_.log->error("{}", text);
+    exit_as_older_copy(hello.getNode().cStr(), from, missing);
+  } else {
+    options_.exit_for_good(text);
+  }
+  return proof;
 }
 
 /// Only this process knows whether the copy has taken part. If so, it notifies its peers before it exits, for their status.

@@ -96,7 +96,8 @@ private:
   std::optional<std::string> check_address(schema::Hello::Reader hello) const;
   std::optional<std::string> check(schema::Hello::Reader hello) const;
   std::optional<std::string> examine(schema::Hello::Reader hello, const handle& from);
-  std::string refuse_unknown_witness(schema::Hello::Reader hello);
+  void note_other_cluster(schema::Hello::Reader hello);
+  std::string exit_as_second_cluster(schema::Hello::Reader hello, const handle& from, directory_history::start missing);
   void exit_as_older_copy(const std::string& witness, const handle& from, directory_history::start missing);
   void take_evidence(schema::Hello::Reader hello);
   void store_identities(std::function<void()> then, std::function<void()> otherwise = [] {});
@@ -107,6 +108,7 @@ private:
   callbacks owner_;
   hello_exchange hello_;
   link_table links_;
+  bool is_starting_ = true;                // until the first tick
   bool has_met_member_ = false;            // a member has been connected since this start
   bool is_searching_ = false;              // a request of `search_members` is in flight
   bool is_voting_copy_ = false;            // this node has taken part with an older copy, so it notifies its peers and exits

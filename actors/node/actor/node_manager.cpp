@@ -162,6 +162,7 @@ change_context node_manager::knowledge() const {
           .links = links_.table(),
           .watch = health_.watch(),
           .known = *options_.known,
+          .file = *options_.file,
           .now = clock().now(),
           .report = members_.last_report(),
           .last_read = health_.last_read(),

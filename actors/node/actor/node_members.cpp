@@ -28,6 +28,7 @@ bool node_members::is_needed(node_id other) const {
 bool node_members::learn(const configurations& reported) {
   if (!known_.learn(reported, options_.self))
     return false;
+  *options_.host->is_member() = known_.is_member(options_.self);
   learned_at_ = actor_.clock().now();
   healing_.on_change(config_->members().latest(), reported.latest(), learned_at_);
   events_.changed("using a later configuration", "the local replica or a peer reported it",
@@ -46,9 +47,7 @@ void node_members::store() {
   options_.files->submit(disk::lane::background, known_.remember(*options_.files, options_.directory, config_->id),
                          when_stored(
                            [this] {
-                             auto& all = known_.all();
-                             auto* successor = known_.has_left() ? all.latest().find(self().name) : nullptr;
-                             if (successor && config_->self_healing && !has_moved(all, successor->id, self().address))
+                             if (known_.has_left() && !known_.is_retired(self()) && config_->self_healing)
                                options_.refuse_directory("this node was replaced while it had another data directory", true);
                              else if (known_.has_left())
                                options_.service.leave();
@@ -142,6 +141,12 @@ void node_members::describe(schema::NodeStatus::Builder status, status_entries& 
     if (identity.has_voted_as_copy && known_.is_member(other))
       entries.problem("older-copy-voted", true, voting_copy_error(identity.name));
   auto is_member = known_.is_member(options_.self);
+  auto* stored = knowledge.latest().find(options_.self);
+  entries.problem(
+    "address-changed", stored && has_moved(known_.all(), options_.self, self().address),
+    fmt::format("this node runs at {}, but the members have stored {}, so no new or wiped node can join through it; {}",
+                to_string(self().address), stored ? to_string(endpoint{stored->host, stored->port}) : "",
+                options_.file->is_from_program ? "call add_node() with the new address" : "run synod-ctl apply"));
   auto is_file_current = !options_.read_file || file_read_in_ == known_.number();
   auto difference = known_.contradiction(*next_file_);
   auto lacks_member =

@@ -11,7 +11,9 @@ class node_members : node_part {
 public:
   /// Calls `on_stored` whenever the known configurations have become durable.
   node_members(node_actor::base& actor, const node_actor_options& options, std::function<void()> on_stored)
-    : node_part{actor, options}, on_stored_{std::move(on_stored)} {}
+    : node_part{actor, options}, on_stored_{std::move(on_stored)} {
+    *options.host->is_member() = known_.is_member(options.self);
+  }
 
   const membership& known() const { return known_; }
   /// Returns the cluster with its current members.

@@ -51,6 +51,8 @@ struct node_actor_options {
   std::function<void(const std::string& why)> fatal; ///< exits the process, e.g. after a role or the disk failed
   /// Exits the process because its directory is unusable. With `heals`, the next start will set the data aside.
   std::function<void(const std::string& why, bool heals)> refuse_directory;
+  /// Exits the process with the status that no supervisor should answer with a restart. `why` has the remedy.
+  std::function<void(const std::string& why)> exit_for_good;
   std::function<caf::error()> mark_as_older_copy;    ///< blocks
   std::function<caf::expected<cluster>()> read_file; ///< reads the cluster file again, and blocks; may be empty
   service_hooks service;

@@ -64,10 +64,12 @@ private:
     return waits.finish();
   }
 
-  /// A program's list may name only its own node. A member that dials this address then is the only sign of a lost directory.
+  /// A program's list may name only its own node, and a file may be outdated. A member that dials this address then is the only
+  /// sign of a lost directory.
   void note_caller(schema::Hello::Reader hello) {
     auto& own = rule_.own().file;
-    if (!own.is_from_program || hello.getClusterId() == 0 || hello.getCluster() != own.name.c_str())
+    if (hello.getClusterId() == 0 || hello.getCluster() != own.name.c_str()
+        || (!own.is_from_program && own.find(hello.getNode().cStr())))
       return;
     caller_ = fmt::format("node {} at {}:{}", hello.getNode().cStr(), hello.getHost().cStr(), hello.getPort());
     caller_expires_at_ = clock().now() + caller_lifetime;
@@ -76,7 +78,11 @@ private:
   bool is_known_to_cluster() const { return clock().now() < caller_expires_at_; }
 
   /// The permission may come from another node, which no member dials.
-  void update_permission() { rule_.permit_bootstrap(clock().now() < permitted_until_ && !is_known_to_cluster()); }
+  void update_permission() {
+    auto may_be_dialled_soon = rule_.own().file.is_from_program && clock().now() < started_at_ + max_dial_delay;
+    rule_.permit_bootstrap(clock().now() < permitted_until_);
+    rule_.forbid_bootstrap(is_known_to_cluster() || may_be_dialled_soon);
+  }
 
   void poll() {
     if (connectors_.empty())
@@ -166,9 +172,10 @@ private:
     entries.flag("ready", false, "Whether this node can serve reads now (/readyz)");
     entries.problem("waiting", true, "this node is " + rule_.reason());
     entries.problem(known_to_cluster_code, is_known_to_cluster(),
-                    caller_
-                      + " runs this cluster, and expects a member at this address; add it to cluster_options::nodes, and "
-                        "do not call bootstrap()");
+                    caller_ + " runs this cluster, and expects a member at this address; add it to "
+                      + (rule_.own().file.is_from_program
+                           ? "cluster_options::nodes, and do not call bootstrap()"
+                           : "the cluster file, restart this node, and do not run synod-ctl init"));
     entries.write("node", built->initOwn(1)[0]);
     collect_problems(*built);
     return built.finish();

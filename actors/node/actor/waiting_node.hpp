@@ -10,6 +10,10 @@ namespace synod {
 /// The problem of a waiting node that a member of its cluster dials. Such a node must not bootstrap.
 constexpr const char* known_to_cluster_code = "known-to-cluster";
 
+/// The running members of a cluster dial a node at the latest after this time. A member that usually waits for that node's dial
+/// starts its own after `absence_warning_delay`, in its next tick.
+constexpr std::chrono::seconds max_dial_delay = absence_warning_delay + std::chrono::seconds{2};
+
 struct waiting_options {
   admission rule;
   link_table::transport links;

@@ -51,10 +51,28 @@ std::string find_trace_of_cluster(const cluster& file, const std::vector<node_re
   return {};
 }
 
-/// A member that usually waits for this node's dial starts its own after `absence_warning_delay`, in its next tick. All other
-/// members dial sooner.
 bool may_be_dialled_soon(const node_report& report) {
-  return std::chrono::milliseconds{report.status->getUptimeMs()} < absence_warning_delay + std::chrono::seconds{2};
+  return report.status && std::chrono::milliseconds{report.status->getUptimeMs()} < max_dial_delay;
+}
+
+/// Returns why the first node would wait forever for a node of its own list, or an empty text. `terms` has the names of all nodes
+/// that get the permission.
+std::string find_unequal_list(const std::map<std::string, std::string>& terms, const std::string& first_node) {
+  if (!terms.contains(first_node))
+    return {};
+  for (auto* role : {"acceptor", "leader", "replica"})
+    if (!terms.at(first_node).contains(fmt::format(" has role {}\n", role)))
+      return fmt::format("no node in the list of node {} has the role '{}', which a new cluster needs", first_node, role);
+  for (auto& name : bootstrap_nodes_in(terms.at(first_node))) {
+    if (!terms.contains(name))
+      return fmt::format("node {} lists node {}, which this node does not list; give all nodes the same list of nodes",
+                         first_node, name);
+    if (auto differs = disagreement(terms.at(first_node), terms.at(name)))
+      return fmt::format(
+        "nodes {0} and {1} have different lists or settings: {0}=\"{2}\" {1}=\"{3}\"; give all nodes the same ones", first_node,
+        name, differs->first, differs->second);
+  }
+  return {};
 }
 
 /// Permits the bootstrap if all nodes answer, and expect the same node to create the cluster. Each node follows its own list, so
@@ -64,7 +82,7 @@ goal_result permit_bootstrap(caf::scoped_actor& self, const cluster& file, const
   if (auto unreachable = find_unreachable(reports); !unreachable.empty())
     return {goal_result::late, unreachable};
   std::map<std::string, node_connection> nodes;
-  std::set<std::string> lists;
+  std::map<std::string, std::string> terms;
   std::string first_node;
   for (auto& report : reports) {
     auto& name = report.node.name;
@@ -79,10 +97,12 @@ goal_result permit_bootstrap(caf::scoped_actor& self, const cluster& file, const
                           "two clusters; give all nodes the same list of nodes",
                           first_node, reports.front().node.name, expected, name)};
     first_node = expected;
-    lists.insert(hello->getSharedSettings().cStr());
+    terms[name] = hello->getSharedSettings().cStr();
   }
-  // A program's first node may list only itself. The dials of members are then the only sign that it has lost its directory.
-  if (file.is_from_program && (nodes.size() == 1 || lists.size() > 1) && std::ranges::any_of(reports, may_be_dialled_soon))
+  if (auto unequal = file.is_from_program ? find_unequal_list(terms, first_node) : ""; !unequal.empty())
+    return {goal_result::refused, unequal};
+  // A program's list may omit members. Their dials are then the only sign that the listed nodes have lost their directories.
+  if (file.is_from_program && std::ranges::any_of(reports, may_be_dialled_soon))
     return {goal_result::late, "a node has just started, and the members of an existing cluster may still dial it"};
   builder<schema::Change> built;
   built->setBootstrap();
@@ -128,15 +148,23 @@ goal_result bootstrap(const cluster& file, const goal_options& options) {
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
   auto has_permitted = false;
-  return repeat(options, request_interval, [&]() -> goal_result {
+  auto extended = options;
+  auto result = repeat(extended, request_interval, [&]() -> goal_result {
     auto reports = ask_nodes(file, {});
     std::erase_if(reports, [](auto& report) { return !report.node.has_paxos_role(); });
     if (auto member = std::ranges::find_if(reports, has_roles); member != reports.end())
       return judge_existing(file, reports, *member, has_permitted);
     if (auto trace = find_trace_of_cluster(file, reports, has_permitted); !trace.empty())
       return {goal_result::refused, trace};
+    // A timeout that is shorter than the wait for dials must still suffice.
+    if (file.is_from_program && find_unreachable(reports).empty() && std::ranges::any_of(reports, may_be_dialled_soon))
+      extended.patience =
+        std::min<std::chrono::milliseconds>(options.patience, std::chrono::milliseconds::max() - max_dial_delay) + max_dial_delay;
     return permit_bootstrap(self, file, reports, has_permitted);
   });
+  if (result.what == goal_result::late && !has_permitted)
+    result.what = goal_result::refused;
+  return result;
 }
 
 // The status is read more often than the request is repeated. Otherwise concurrent callers at several nodes would each miss their

@@ -27,7 +27,8 @@ struct goal_options {
 };
 
 /// Permits the bootstrap of the listed nodes, unless one of them has belonged to a cluster, or their own lists could lead to two
-/// clusters. Waits until all of them serve writes. Blocks, and uses an actor system of its own.
+/// clusters. Waits until all of them serve writes. The result is `late` only after a permission. Blocks, and uses an actor system
+/// of its own.
 goal_result bootstrap(const cluster& file, const goal_options& options);
 /// Makes the leader of that node start elections until it leads, and a majority answers it. Blocks.
 goal_result take_leadership(node_connection& node, const std::string& name, const goal_options& options);

@@ -575,7 +575,7 @@ private:
     if (result_.nodes.empty())
       refuse({}, "no node: expected [[node]] tables");
     for (auto* role : {"acceptor", "leader", "replica"})
-      if (result_.nodes_with(role).empty())
+      if (result_.nodes_with(role).empty() && !result_.is_from_program) // A program's list needs all roles only for a bootstrap.
         refuse({}, std::string{"no node has the role '"} + role + "': "
                      + (role == std::string{"acceptor"} ? "there would be no majority of acceptors"
                                                         : "nothing would be decided or performed"));

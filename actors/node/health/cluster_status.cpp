@@ -107,8 +107,9 @@ std::optional<cluster_problem> difference_in_preferences(reports_ref reports) {
 }
 
 /// Adds the problems that a node knows by itself, except those that the reports of all nodes show better.
-void add_own_problems(std::vector<cluster_problem>& all, const node_report& from, bool covers_all_nodes) {
-  std::set<std::string> covered{"not-connected", "replacing", "not-replaced", covers_all_nodes ? "no-leader" : ""};
+void add_own_problems(std::vector<cluster_problem>& all, const node_report& from, reports_ref reports, bool covers_all_nodes) {
+  std::set<std::string> covered{"not-connected", "replacing", "not-replaced", covers_all_nodes ? "no-leader" : "",
+                                different_clusters(reports) ? "different-clusters" : ""};
   for (auto& found : all)
     if (found.node == from.node.name)
       covered.insert(found.code);
@@ -231,7 +232,7 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
         newest.is_set() && !newest.includes(version_in_use(reports)))
       report("release-too-old", fmt::format("node {} supports up to version {}, but version {} is in use; upgrade that node",
                                             name, to_string(newest), to_string(version_in_use(reports))));
-    add_own_problems(all, node_status, covers_all_nodes);
+    add_own_problems(all, node_status, reports, covers_all_nodes);
   }
   for (auto* option : {"secret-file", "users-file", "resp-tls"})
     if (auto difference = difference_in(reports, option))

@@ -68,7 +68,7 @@ bool repeats(const cluster_problem& first, const cluster_problem& second) {
     return concerns(second, first.node);
   return first.text == second.text
          || has_code(first, {"no-leader", "store-full", "states-differ", "file-differs", "truncation-blocked", "slot-blocked",
-                             "replica-busy", "script-at-limit", "script-near-limit"});
+                             "replica-busy", "different-clusters", "script-at-limit", "script-near-limit"});
 }
 
 } // namespace

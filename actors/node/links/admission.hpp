@@ -22,8 +22,7 @@ struct initial_cluster {
 ///   They were then all empty at one moment. After a single round, or with a majority, another cluster may exist.
 ///   A node answers "empty" only with auto-bootstrap, or while synod-ctl init permits it, because its volume may just be missing.
 /// - The default limits of a new cluster follow from the memory of its smallest voting replica. A replica that cannot hold the
-/// data
-///   of a running cluster waits.
+///   data of a running cluster waits.
 /// - A node with an unusable directory never answers "empty". It enters its own cluster again once a member serves without it.
 class admission {
 public:
@@ -55,6 +54,8 @@ public:
   bool is_new() const { return own_.file.id == 0 && !own_.defect; }
   /// Gives or withdraws the permission of synod-ctl init.
   void permit_bootstrap(bool is_permitted) { is_permitted_ = is_permitted; }
+  /// Overrides that permission and auto-bootstrap, while there is a sign of a cluster that the peers do not show.
+  void forbid_bootstrap(bool is_forbidden) { is_forbidden_ = is_forbidden; }
 
   /// Returns the cluster to enter, or `nullopt` if the node must wait. The requests must have been sent after the previous call.
   std::optional<initial_cluster> on_poll(const answers& all);
@@ -68,7 +69,7 @@ public:
 private:
   using peer_check = std::optional<std::string> (admission::*)(schema::Hello::Reader) const;
 
-  bool may_bootstrap() const { return is_new() && (own_.file.auto_bootstrap || is_permitted_); }
+  bool may_bootstrap() const { return is_new() && !is_forbidden_ && (own_.file.auto_bootstrap || is_permitted_); }
   std::optional<initial_cluster> try_to_bootstrap(const answers& all);
   std::optional<initial_cluster> try_to_join(const answers& all);
   std::vector<message<schema::Hello>> select(const answers& all, peer_check check, std::string goal);
@@ -80,6 +81,7 @@ private:
 
   applicant own_;
   bool is_permitted_ = false;
+  bool is_forbidden_ = false;
   std::map<std::string, member> first_round_;    // complete or empty
   std::map<std::string, member> round_;          // the empty peers so far; a round may take several polls
   std::map<std::string, uint64_t> memory_bytes_; // of the empty peers

@@ -168,6 +168,24 @@ std::optional<directory_history::start> hello_exchange::missing_start(schema::He
   return std::nullopt;
 }
 
+bool hello_exchange::proves_second_cluster(schema::Hello::Reader hello) const {
+  if (!latest().quorum().satisfied_by({self_}))
+    return false;
+  auto reported = configurations_of(hello.getConfigurations());
+  for (auto number = configuration_number_of(hello); number > latest().number() && reported.find(number); --number)
+    if (auto* own = reported.find(number)->find(self_);
+        own && own->host == self().address.host && own->port == self().address.port)
+      return true;
+  return false;
+}
+
+bool hello_exchange::is_of_other_cluster(schema::Hello::Reader hello, const cluster& file) const {
+  if (hello.getCluster() != config_->name.c_str() || hello.getClusterId() == 0)
+    return false;
+  return hello.getClusterId() != config_->id || contradict(configurations_of(hello.getConfigurations()), members_)
+         || (!members_.knows(hello.getId()) && (missing_start(hello) || check_moves(hello, file)));
+}
+
 peer_identities::entries hello_exchange::reports_in(schema::Hello::Reader hello) const {
   auto reported = sender_of(hello) ? entries_of(hello.getKnown()) : peer_identities::entries{};
   std::erase_if(reported, [this](auto& entry) {

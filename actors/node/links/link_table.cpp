@@ -232,6 +232,11 @@ std::vector<node_id> link_table::report_absent(time_point now) {
 }
 
 void link_table::describe(schema::NodeStatus::Builder status, status_entries& entries, time_point now) const {
+  entries.problem("different-clusters", other_cluster_ && now - other_cluster_->second < refusal_lifetime,
+                  (other_cluster_ ? other_cluster_->first : "")
+                    + " belongs to another cluster of this name, which was bootstrapped, restored or copied separately; each "
+                      "cluster may have writes that the other lacks, so delete nothing; stop the nodes of the cluster that you "
+                      "give up");
   std::vector<node_id> shown;
   for (auto& [other, link] : links_)
     if (link.connection() || members_.is_member(other))

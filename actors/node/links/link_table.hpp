@@ -96,6 +96,8 @@ public:
   void note_failure(node_id other, const std::string& why);
   /// Logs the refusal of a node that has no link, once for each name.
   void note_unknown_node(const std::string& name, const std::string& why);
+  /// Reports the problem different-clusters for as long as a refusal. `sender` is "node NAME at ADDRESS".
+  void note_other_cluster(std::string sender, time_point now) { other_cluster_ = {std::move(sender), now}; }
   /// Logs and returns the peers that stay disconnected without a refusal, once for each absence. Call it every second.
   std::vector<node_id> report_absent(time_point now);
   /// Writes the connections to `status`, and their problems to `entries`.
@@ -111,7 +113,8 @@ private:
   spdlog::logger& log_;
   std::map<node_id, peer_link> links_;
   std::set<std::string> unauthenticated_;
-  size_t file_position_ = 0; // of `next_to_ask`
+  std::optional<std::pair<std::string, time_point>> other_cluster_; // the latest sender
+  size_t file_position_ = 0;                                        // of `next_to_ask`
 };
 
 } // namespace synod

@@ -7,31 +7,10 @@
 
 namespace synod {
 
-namespace {
-
-/// Returns how many members must move before `node` can have its address, or `nullopt` if `node` itself is among them.
-std::optional<size_t> moves_before(const member& node, const configuration& current, const std::vector<member>& wanted) {
-  auto* next = &node;
-  for (size_t count = 0; count < wanted.size(); ++count) {
-    auto holder = std::ranges::find_if(wanted, [&](auto& other) {
-      auto* present = current.find(other.name);
-      return &other != next && present && has_same_address(*present, *next);
-    });
-    if (holder == wanted.end())
-      return count;
-    next = &*holder;
-  }
-  return std::nullopt;
-}
-
-} // namespace
-
 std::vector<planned_change> plan_changes(const configuration& current, const std::vector<member>& wanted) {
   using kind = planned_change::kind;
   std::vector<planned_change> plan;
-  std::map<std::string, std::optional<size_t>> earlier_moves;
   for (auto& node : wanted) {
-    earlier_moves[node.name] = moves_before(node, current, wanted);
     auto* present = current.find(node.name);
     auto is_present = present && (node.id == 0 || node.id == present->id);
     auto add = [&](kind what, const char* text) {
@@ -48,9 +27,6 @@ std::vector<planned_change> plan_changes(const configuration& current, const std
     else if (current.has_removed(node.id))
       add(kind::refusal,
           "node {} at {} was removed: delete it from the cluster file, or move its data directory aside and start it");
-    else if (!earlier_moves[node.name])
-      add(kind::refusal, "node {0} cannot move to {1}, because members would swap their addresses, and they move one at a time: "
-                         "start node {0} at an unused address, run synod-ctl apply, and then move it to {1}");
     else if (is_present)
       add(kind::move, "move node {} to {}");
     else if (present)
@@ -58,19 +34,18 @@ std::vector<planned_change> plan_changes(const configuration& current, const std
     else
       add(kind::add, "add node {} at {}");
   }
-  std::ranges::stable_sort(plan, {}, [&](auto& step) { return std::pair{step.what, earlier_moves[step.node.name]}; });
+  std::ranges::stable_sort(plan, {}, &planned_change::what);
   return plan;
 }
 
 configuration with_member(const configuration& current, member node) {
   auto* old = current.find(node.name);
-  auto moves = old && old->id == node.id;
   auto rest = old ? without_member(current, *old) : current;
   auto nodes = rest.nodes();
-  node.since = moves ? old->since : current.number() + 1;
+  node.since = current.number() + 1;
   nodes.push_back(std::move(node));
   std::sort(nodes.begin(), nodes.end(), [](auto& a, auto& b) { return a.id < b.id; });
-  return {current.number() + 1, std::move(nodes), moves ? current.removed() : rest.removed()};
+  return {current.number() + 1, std::move(nodes), rest.removed()};
 }
 
 configuration without_member(const configuration& current, const member& node) {

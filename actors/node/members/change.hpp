@@ -20,11 +20,10 @@ struct planned_change {
 };
 
 /// Returns the changes that make all `wanted` nodes members. These are the nodes of a cluster file, each with the id of the node
-/// that answers at its address, or 0. Never plans a removal, because the file may be out of date. A member leaves
-/// an address before another one takes it.
+/// that answers at its address, or 0. Never plans a removal, because the file may be out of date.
 std::vector<planned_change> plan_changes(const configuration& current, const std::vector<member>& wanted);
 
-/// Returns the next configuration, in which `node` is added, has moved, or replaces the member of its name.
+/// Returns the next configuration, in which `node` is added, or replaces the member of its name.
 configuration with_member(const configuration& current, member node);
 configuration without_member(const configuration& current, const member& node);
 

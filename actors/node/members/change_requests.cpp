@@ -88,7 +88,7 @@ private:
   static constexpr std::chrono::seconds grace_period{5}; // Time for a node that has just started to connect or catch up.
 
   void apply(const configuration& file);
-  void move(const planned_change& step);
+  void move(const std::vector<planned_change>& plan);
   void admit(const planned_change& step);
   void remove(const std::string& name);
   void propose(const configuration& next, const std::string& purpose);
@@ -151,7 +151,7 @@ void change_answer::apply(const configuration& file) {
   using kind = planned_change::kind;
   auto plan = plan_changes(node_.latest(), file.nodes());
   if (!plan.empty() && !request_.getIsDryRun())
-    return plan.front().what == kind::move ? move(plan.front()) : admit(plan.front());
+    return plan.front().what == kind::move ? move(plan) : admit(plan.front());
   if (!confirm_members())
     return;
   std::string text = plan.empty() ? "all nodes of the cluster file are members" : "";
@@ -168,20 +168,38 @@ void change_answer::apply(const configuration& file) {
   await_snapshots(lost, text);
 }
 
-void change_answer::move(const planned_change& step) {
-  auto moved = *node_.latest().find(step.node.id);
-  moved.host = step.node.host;
-  moved.port = step.node.port;
-  auto* up = node_.links.connection_to(moved.id);
-  auto* runs_at = moved.id == node_.self.id ? &node_.self.address : up ? &up->announced : nullptr;
-  if (runs_at && (runs_at->host != moved.host || runs_at->port != moved.port))
-    return wait_or_refuse(
-      fmt::format("node {} is still connected from {}, so the process at {}:{} may be a copy: stop one of them", moved.name,
-                  to_string(*runs_at), moved.host, moved.port));
-  propose(with_member(node_.latest(), moved), step.text);
+/// Records all moves in one configuration, because members may have swapped their addresses. A program names only one node, so
+/// this includes each member that runs where this node's own list expects it.
+void change_answer::move(const std::vector<planned_change>& plan) {
+  auto nodes = node_.latest().nodes();
+  std::vector<std::string> moves;
+  for (auto& moved : nodes) {
+    auto* up = node_.links.connection_to(moved.id);
+    auto* runs_at = moved.id == node_.self.id ? &node_.self.address : up ? &up->announced : nullptr;
+    auto step =
+      std::ranges::find_if(plan, [&](auto& one) { return one.what == planned_change::kind::move && one.node.id == moved.id; });
+    auto* listed = node_.file.find(moved.name);
+    endpoint to{moved.host, moved.port};
+    if (step != plan.end())
+      to = {step->node.host, step->node.port};
+    else if (runs_at && listed && to_string(listed->address) == to_string(*runs_at))
+      to = *runs_at;
+    if (to.host == moved.host && to.port == moved.port)
+      continue;
+    if (runs_at && to_string(*runs_at) != to_string(to))
+      return wait_or_refuse(
+        fmt::format("node {} is still connected from {}, so the process at {} may be a copy: stop one of them", moved.name,
+                    to_string(*runs_at), to_string(to)));
+    moved.host = to.host;
+    moved.port = to.port;
+    moves.push_back(fmt::format("move node {} to {}:{}", moved.name, to.host, to.port));
+  }
+  propose({node_.members.number() + 1, std::move(nodes), node_.latest().removed()}, fmt::to_string(fmt::join(moves, ", ")));
 }
 
 void change_answer::admit(const planned_change& step) {
+  if (!node_.members.is_member(node_.self.id)) // A node that was just added may learn that a little later.
+    return wait_or_refuse("this node is not a member: choose another node (with synod-ctl: --node)");
   auto& name = step.node.name;
   auto joiners = node_.links.joiners_named(name);
   auto joiner = std::ranges::find(joiners, step.node.id, &member::id);
@@ -212,6 +230,10 @@ void change_answer::remove(const std::string& name) {
     return propose(without_member(node_.latest(), *leaving), "remove node " + name);
   if (!confirm_members())
     return;
+  if (proposed_ == 0 && !node_.links.joiners_named(name).empty())
+    return finish(outcome::REFUSED, fmt::format("node {} is not a member, so it cannot be removed; it runs with a new data "
+                                                "directory, and waits to be added: stop its process",
+                                                name));
   auto& all = node_.members.all();
   for (auto number = node_.members.number(); proposed_ == 0 && all.find(number - 1); --number)
     if (all.find(number - 1)->find(name)) // The operator repeats the command.
@@ -358,8 +380,8 @@ void change_answer::raise_version() {
   for (auto& [other, link] : node_.links.all())
     if (members.replicas().contains(other) && !responding.contains(other))
       refusals.push_back(fmt::format("node {} does not answer", link.name));
-    else if (auto* up = link.connection(); up && std::count(up->roles.begin(), up->roles.end(), "replica") > 0)
-      supported[link.name] = up->newest;
+    else if (auto* up = link.connection(); up && std::ranges::contains(up->roles, "replica") && !node_.members.was_removed(other))
+      supported[link.name + (up->is_joiner ? ", which waits to be added," : "")] = up->newest;
   auto is_temporary = !refusals.empty();
   auto common = node_.newest, newest = common;
   for (auto& [name, version] : supported) {

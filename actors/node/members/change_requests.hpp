@@ -17,6 +17,7 @@ struct change_context {
   const link_table& links;
   const link_watch& watch;
   const peer_identities& known;
+  const cluster& file = config; ///< with the addresses of the cluster file
   time_point now{};
   message<schema::Performed> report{};   ///< the local replica's latest report; null before the first one
   std::optional<time_point> last_read{}; ///< when the latest read that the local replica has answered was sent

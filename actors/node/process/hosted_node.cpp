@@ -14,6 +14,7 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/message_types.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
+#include "synod/actors/role/machine/snapshot_source.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 #include "synod/actors/transport/bounded_reader.hpp"
 #include "synod/actors/transport/link_handshake.hpp"
@@ -31,6 +32,7 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -220,6 +222,12 @@ public:
   /// The nodes of a cluster in one process are not restarted one by one, and their directories are often temporary.
   shared_pages* pages() override { return options_.connects ? &pages_ : nullptr; }
 
+  uint64_t program_id() const override {
+    struct stat program{};
+    if (::stat("/proc/self/exe", &program) != 0)
+      return 0;
+    return hash_for_digest(fmt::format("{} {} {}", program.st_size, program.st_mtim.tv_sec, program.st_mtim.tv_nsec)) | 1;
+  }
   retry_gate& retries() override {
     static retry_gate& of_process = *new retry_gate; // A node may stop during the exit of the process.
     return of_process;
@@ -426,6 +434,7 @@ void hosted_node::spawn_node() {
     secrets.describe(status, entries);
   };
   options.fatal = [exit = options_.exit](const std::string& why) { exit(why, exit_status::failed); };
+  options.exit_for_good = [exit = options_.exit](const std::string& why) { exit(why, exit_status::bad_arguments); };
   options.refuse_directory = [exit = options_.exit](const std::string& why, bool heals) {
     if (heals) // systemd does not restart a node after `bad_arguments`.
       exit(why + ". Start the node again: it then sets this data aside, once a majority serves without it", exit_status::failed);

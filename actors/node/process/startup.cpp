@@ -97,6 +97,8 @@ caf::error startup::load(disk& files, bool reads_log) {
     lost_file_ = read_log_end(files)();
   if (auto problem = members_.read(files, path(), directory_.cluster_id()); problem && (!defect() || is_unreadable(lost_file_)))
     return problem;
+  if (refusal()) // A restore or an export may still read the directory.
+    return caf::none;
   if (auto differs = members_.role_mismatch(*file_, id_))
     return invalid_input(*differs);
   if (!defect())
@@ -128,11 +130,21 @@ std::function<caf::error()> startup::reread(disk& files) const {
 std::optional<std::string> startup::defect() const {
   if (lost_file_)
     return text_of(lost_file_);
-  return members_.has_left() ? path().string() + ": its node was removed from the cluster" : directory_.defect();
+  return members_.has_left() ? path().string() + ": its node was replaced in the cluster" : directory_.defect();
+}
+
+std::optional<std::string> startup::refusal() const {
+  if (directory_.is_second_cluster())
+    return second_cluster_error(path() / data_directory::second_cluster_file, file_->is_from_program);
+  if (members_.is_retired(*file_->find(name_)))
+    return removed_node_error(name_, path(), file_->is_from_program);
+  return std::nullopt;
 }
 
 caf::error startup::open(disk& files, const std::function<node_id()>& draw_id, uint64_t random) {
   auto problem = load(files, true);
+  if (auto why = problem ? std::nullopt : refusal())
+    return invalid_input(*why);
   if (!problem)
     problem = directory_.open(files, draw_id);
   if (!problem && directory_.is_empty())

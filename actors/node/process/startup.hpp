@@ -52,6 +52,8 @@ public:
   caf::error enter(disk& files, const initial_cluster& found);
   /// Returns why no role may use the directory, or `nullopt`.
   std::optional<std::string> defect() const;
+  /// Returns why `open` refuses the directory, which only an operator may set aside, or `nullopt`.
+  std::optional<std::string> refusal() const;
   /// Returns the id with which the node's Paxos roles will run, after `open`.
   node_id next_id() const { return next_id_; }
 

@@ -52,7 +52,7 @@ caf::expected<bool> contains_data(disk& files, const fs::path& directory) {
 
 bool data_directory::is_node_file(const std::string& name) {
   return is_file(name) || name == identity_file || name == "commands" || name == "crashes" || name == "last-backup"
-         || name == "release-start" || name == frontier_files::directory_name;
+         || name == "release-start" || name == second_cluster_file || name == frontier_files::directory_name;
 }
 
 caf::error data_directory::wrong_directory(const std::string& problem) const {
@@ -75,6 +75,7 @@ caf::error data_directory::read(disk& files, const std::vector<std::string>& rol
     return wrong_directory("is not empty and not a data directory (it has no file 'identity', but '" + *other
                            + "'); if a restore was interrupted, repeat it");
   }
+  is_second_cluster_ = has(*names, second_cluster_file);
   auto previous = files.list(path_ / previous_directory);
   has_previous_ = previous && has(*previous, identity_file); // An operator may have a directory of that name.
   if (auto problem = read_identity(files))

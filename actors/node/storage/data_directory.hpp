@@ -34,6 +34,8 @@ public:
   static constexpr uint32_t oldest_format_version = 7;
   static constexpr const char* identity_file = "identity";
   static constexpr const char* incarnation_file = "incarnation";
+  /// Keeps the node from starting, because its directory would serve as a second cluster. An operator may delete the file.
+  static constexpr const char* second_cluster_file = "second-cluster";
   static constexpr const char* previous_directory = "previous";
 
   data_directory(std::filesystem::path path, std::string cluster_name, std::string node_name)
@@ -74,6 +76,8 @@ public:
   bool is_empty() const { return state_ == state::EMPTY || state_ == state::MOVING; }
   /// Returns why no role may use the content, which is incomplete or an older copy, or `nullopt`.
   std::optional<std::string> defect() const;
+  /// Returns whether `read` has found `second_cluster_file`.
+  bool is_second_cluster() const { return is_second_cluster_; }
   /// Returns whether `seal` has ever found data of this role.
   bool has_stored(const std::string& role) const { return required_entries_.contains(role); }
   /// Returns whether `read` has found `previous_directory`.
@@ -106,6 +110,7 @@ private:
   std::set<std::string> required_entries_; // files and directories that must exist
   std::vector<std::string> missing_entries_;
   bool has_previous_ = false;
+  bool is_second_cluster_ = false;
   uint32_t incarnation_ = 0;
   directory_history history_;
 };

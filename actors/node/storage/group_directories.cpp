@@ -78,11 +78,11 @@ caf::expected<std::map<unsigned, std::filesystem::path>> find_group_directories(
   return found;
 }
 
-caf::expected<bool> is_retired(disk& files, const std::filesystem::path& directory) {
+caf::expected<bool> is_retired(disk& files, const std::filesystem::path& directory, const node_description& self) {
   auto stored = read_stored_member(files, directory);
   if (!stored)
     return stored.error();
-  return stored->members.has_left() && !stored->members.all().latest().find(std::string{stored->identity->getNode().cStr()});
+  return stored->members.is_retired(self);
 }
 
 caf::error forget_other_group_count(disk& files, const cluster& file, const std::string& node,

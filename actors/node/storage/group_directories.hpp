@@ -10,9 +10,9 @@ namespace synod {
 /// process may not enter, because each group may have its own user. Blocks.
 caf::expected<std::map<unsigned, std::filesystem::path>> find_group_directories(const std::filesystem::path& parent);
 
-/// Returns whether the node of a data directory has left its cluster, and no member of its name has replaced it. Returns false
-/// for a missing or damaged file, which the start reports or heals. Blocks.
-caf::expected<bool> is_retired(disk& files, const std::filesystem::path& directory);
+/// Returns `membership::is_retired` for a data directory. Returns false for a missing or damaged file, which the start reports or
+/// heals. Blocks.
+caf::expected<bool> is_retired(disk& files, const std::filesystem::path& directory, const node_description& self);
 
 /// Removes what the node has stored while it waited for synod-ctl init with another number of groups. That is only its id, with
 /// which it has never voted. Blocks.

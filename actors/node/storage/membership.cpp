@@ -59,6 +59,11 @@ bool membership::has_left(disk& files, const std::filesystem::path& directory) {
   return !stored.read(files, directory, (*identity)->getClusterId()) && stored.has_left();
 }
 
+bool membership::is_retired(const node_description& self) const {
+  auto* successor = left_ ? all_.latest().find(self.name) : nullptr;
+  return left_ && (!successor || has_moved(all_, successor->id, self.address));
+}
+
 void membership::begin(const configurations& reported, node_id self) {
   *this = {};
   all_ = reported;
@@ -224,10 +229,10 @@ std::optional<std::string> membership::contradiction(const cluster& file) const 
   return std::nullopt;
 }
 
-std::string removed_node_error(const std::string& name, const std::filesystem::path& directory) {
-  return directory.string() + ": node '" + name
-         + "' was removed from the cluster and has left. To add this host again, move the data directory aside, start the node, "
-           "and run synod-ctl apply";
+std::string removed_node_error(const std::string& name, const std::filesystem::path& directory, bool is_from_program) {
+  return fmt::format("{}: node '{}' was removed from the cluster and has left. To add this host again, move the data directory "
+                     "aside, start the node, and {}",
+                     directory.string(), name, is_from_program ? "call add_node() on a member" : "run synod-ctl apply");
 }
 
 } // namespace synod

@@ -36,6 +36,8 @@ public:
   /// Returns whether this node was removed and has left. Its roles must not start again.
   bool has_left() const { return left_; }
 
+  /// Returns whether it has left, and no successor has taken its name and address. Only such a successor is a sign of healing.
+  bool is_retired(const node_description& self) const;
   bool is_member(node_id node) const { return !all_.empty() && all_.latest().find(node) != nullptr; }
   /// Returns whether the node was a member and has been removed.
   bool was_removed(node_id node) const {
@@ -102,6 +104,6 @@ bool trusts_stored_address(const configurations& all, node_id self, const endpoi
 bool contradict(const configurations& first, const configurations& second);
 
 /// Returns the reason why a node that has left cannot start.
-std::string removed_node_error(const std::string& name, const std::filesystem::path& directory);
+std::string removed_node_error(const std::string& name, const std::filesystem::path& directory, bool is_from_program = false);
 
 } // namespace synod

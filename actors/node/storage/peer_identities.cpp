@@ -185,6 +185,17 @@ std::string older_copy_error(const std::string& node) {
     node);
 }
 
+std::string second_cluster_error(const std::filesystem::path& mark, bool is_from_program) {
+  return fmt::format(
+    "{}: is a copy from before the cluster has grown, and would serve as a second cluster. It may have acknowledged writes that "
+    "the cluster lacks, so keep it. To join the cluster, move the directory aside, {}. Only if this directory is the real one, "
+    "stop the nodes that have joined its copy, and delete the file {}",
+    mark.parent_path().string(),
+    is_from_program ? "list a running member in cluster_options::nodes, and start the node"
+                    : "update the cluster file, and start the node",
+    mark.string());
+}
+
 std::string voting_copy_error(const std::string& node) {
   return fmt::format(
     "node {0} has taken part with an older copy of its data directory, so acknowledged writes may have been "

@@ -148,6 +148,8 @@ void write(const directory_history& source, capnp::List<schema::Start>::Builder 
 /// The error text for a node with an older copy of its data directory.
 std::string older_copy_error(const std::string& node);
 
+/// The error text for a directory that has `data_directory::second_cluster_file`.
+std::string second_cluster_error(const std::filesystem::path& mark, bool is_from_program);
 /// The problem text for a node that has taken part with an older copy of its data directory.
 std::string voting_copy_error(const std::string& node);
 

@@ -95,6 +95,15 @@ std::string bootstrap_node_in(const std::string& bootstrap_terms) {
   return rest_of_line(bootstrap_terms, first_node_line_begin);
 }
 
+std::set<std::string> bootstrap_nodes_in(const std::string& bootstrap_terms) {
+  constexpr std::string_view begin = "node ";
+  std::set<std::string> names;
+  for (auto& line : lines_of(bootstrap_terms))
+    if (line.starts_with(begin))
+      names.insert(line.substr(begin.size(), line.find(' ', begin.size()) - begin.size()));
+  return names;
+}
+
 std::string machine_in(const std::string& shared_settings) {
   return rest_of_line(shared_settings, machine_line_begin);
 }

@@ -4,6 +4,7 @@
 #include "synod/actors/role/cluster.hpp"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -25,6 +26,9 @@ std::string bootstrap_terms_of(const cluster& file);
 
 /// Returns the name of the bootstrap node, or an empty text for the settings of a node that has a cluster.
 std::string bootstrap_node_in(const std::string& bootstrap_terms);
+
+/// Returns the names of the nodes with a Paxos role.
+std::set<std::string> bootstrap_nodes_in(const std::string& bootstrap_terms);
 
 /// Returns the name of the state machine.
 std::string machine_in(const std::string& shared_settings);

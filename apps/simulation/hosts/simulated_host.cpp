@@ -244,8 +244,9 @@ simulated_host::image simulated_host::copy() const {
   return {disk_.copy(), file_, node_name_, installed};
 }
 
-void simulated_host::start_from(const image& earlier) {
-  has_left_ = heals_copy = is_hidden = false;
+void simulated_host::start_from(const image& earlier, bool heals) {
+  has_left_ = is_hidden = false;
+  heals_copy = heals;
   runs_copy = true;
   installed = earlier.installed;
   disk_.put_back(earlier.files);
@@ -353,6 +354,8 @@ caf::error simulated_host::start_roles() {
   auto problem = start_->open(environment_->files(), draw_id, random_.next());
   if (start_->members().has_left() && !heals_copy)
     leave();
+  else if (auto refusal = runs_copy ? start_->refusal() : std::nullopt)
+    exit(*refusal);
   is_copy_refused_ |= heals_copy && start_->defect();
   if (problem || start_->must_wait() || !disk_.plugged())
     return problem;
@@ -426,6 +429,7 @@ void simulated_host::spawn_node() {
       context_.checks->fail("identities", fmt::format("node {} exited although its directory is the latest: {}", name(), why));
     exit(why);
   };
+  options.exit_for_good = [refuse = options.refuse_directory](const std::string& why) { refuse(why, false); };
   options.read_file = [this] { return *file_; };
   options.service.leave = [this] { leave(); };
   context_.time.as(main_, [&] {

@@ -141,8 +141,8 @@ public:
     std::optional<orders_release> installed;
   };
   image copy() const;
-  /// Starts the stopped host as it was, even if it has left. Sets `runs_copy`.
-  void start_from(const image& earlier);
+  /// Starts the stopped host as it was, even if it has left. Sets `runs_copy`, and `heals_copy` to `heals`.
+  void start_from(const image& earlier, bool heals = false);
 
   /// Erases the disk. The process must be stopped.
   void lose_disk();

@@ -124,22 +124,6 @@ void older_copy_is_noticed_late(scripted_cluster& cluster) {
     cluster.check(contains(cluster.problems(informed), "acknowledged writes may have been lost"), "status reports the loss");
 }
 
-void copy_from_single_node_exits(scripted_cluster& cluster) {
-  cluster.kill(a);
-  auto copy = cluster.host(a).disk().copy();
-  cluster.start(a);
-  cluster.join();
-  cluster.join();
-  cluster.ctl("apply b c");
-  cluster.expect(b, "SET key new", "OK");
-  cluster.roll_back(a, copy);
-  cluster.host(a).assign(cluster.context.drawn.config, "a");
-  cluster.start(a);
-  cluster.wait_until("a exits", 3s, [&] { return !cluster.host(a).alive(); });
-  cluster.check(contains(cluster.host(a).exit_reason(), "second cluster"), "the error names the danger");
-  cluster.expect(b, "GET key", "new");
-}
-
 void alarm_outlasts_empty_disk(scripted_cluster& cluster) {
   older_copy_is_noticed_late(cluster);
   cluster.join_as(b, true);
@@ -347,10 +331,6 @@ constexpr scenario all[] = {
   {"apply-grows-cluster",
    "apply turns one node into three within 4 s, and changes nothing while one is absent",
    apply_grows_cluster,
-   {.full_nodes = 1}},
-  {"copy-from-single-node-exits",
-   "a copy from before the cluster has grown exits within 3 s, although it is its own majority",
-   copy_from_single_node_exits,
    {.full_nodes = 1}},
   {"apply-moves-node", "apply records the new address of a member, but not that of its clone", apply_moves_node},
   {"removed-node-finds-members", "a node that has missed its removal and all new members finds them through its cluster file",

@@ -22,6 +22,7 @@ std::span<const scenario> late_command_scenarios();
 std::span<const scenario> limit_scenarios();
 std::span<const scenario> member_scenarios();
 std::span<const scenario> ordering_scenarios();
+std::span<const scenario> outsider_scenarios();
 std::span<const scenario> overload_scenarios();
 std::span<const scenario> preference_scenarios();
 std::span<const scenario> queue_scenarios();

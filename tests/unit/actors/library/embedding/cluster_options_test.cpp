@@ -87,7 +87,7 @@ TEST_CASE_FIXTURE(cluster_in_code, "a bootstrap waits for all listed nodes, and 
   auto impatient = options("ab");
   impatient.client.timeout = 1ms;
   node a{counting, impatient};
-  CHECK(has(error_of<outcome_unknown>([&] { a.bootstrap(); }), "node b at " + listed('b').address + " is unreachable"));
+  CHECK(has(error_of<not_performed>([&] { a.bootstrap(); }), "node b at " + listed('b').address + " is unreachable"));
   node b{counting, options("ba")};
   b.bootstrap();
   CHECK(a.status().members.size() == 2);
@@ -214,6 +214,49 @@ TEST_CASE_FIXTURE(cluster_in_code,
   CHECK(error_of<not_performed>([&] { c.bootstrap(); }).starts_with(refusal));
   CHECK(own.get().starts_with(refusal));
   CHECK(a->status().members.empty());
+}
+
+TEST_CASE_FIXTURE(cluster_in_code, "a bootstrap with unequal lists is refused at once, and names them") {
+  node a{counting, options("abc")}, b{counting, options("ba")}, c{counting, options("cab")};
+  CHECK(has(error_of<not_performed>([&] { a.bootstrap(); }), "nodes a and b have different lists or settings"));
+  CHECK(has(error_of<not_performed>([&] { b.bootstrap(); }), "nodes a and b have different lists or settings"));
+}
+
+TEST_CASE_FIXTURE(cluster_in_code, "only a member holds a singleton, and a removed directory does not start") {
+  node a{counting, options("a")};
+  a.bootstrap();
+  std::optional<node<counter>> b{std::in_place, counting, options("ba")};
+  auto job = b->singleton("job", {}, [](tenure& held) { held.wait_for(std::chrono::hours{1}); });
+  status_when(a, [](auto& status) { return !status.joiners.empty() && status.joiners[0].has_caught_up; });
+  for (int i = 0; i < 100; ++i)
+    b->client().call(add{1}).get();
+  CHECK_FALSE(job.is_active());
+  a.add_node(listed('b'));
+  status_when(a, [&](auto&) { return job.is_active(); });
+  a.remove_node("b");
+  b->wait();
+  CHECK_FALSE(job.is_active());
+  b.reset();
+  auto refusal = error_of<start_error>([&] { b.emplace(counting, options("ba")); });
+  CHECK((has(refusal, "node 'b' was removed from the cluster") && has(refusal, "add_node()") && !has(refusal, "restore")));
+}
+
+TEST_CASE_FIXTURE(cluster_in_code, "a witness restarts with a list that names only itself") {
+  auto as_witness = [&](std::string_view names) {
+    auto made = options(names);
+    made.cluster->nodes.front().roles = {"acceptor"};
+    return made;
+  };
+  std::optional<node<counter>> b{std::in_place, counting, as_witness("b")};
+  CHECK(has(error_of<not_performed>([&] { b->bootstrap(); }), "no node has the role 'leader'"));
+  node a{counting, options("a")};
+  a.bootstrap();
+  b.emplace(counting, as_witness("ba"));
+  status_when(a, [](auto& status) { return !status.joiners.empty(); });
+  a.add_node(as_witness("b").cluster->nodes.front());
+  status_when(*b, [](auto& status) { return status.members.size() == 2; });
+  b.emplace(counting, as_witness("b"));
+  CHECK(b->client().call(add{1}).get() == 1);
 }
 
 } // namespace synod::embedding_test

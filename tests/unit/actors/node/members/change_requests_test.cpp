@@ -120,10 +120,11 @@ TEST_CASE_FIXTURE(fixture, "raise-version names the replicas whose versions it d
 TEST_CASE_FIXTURE(fixture, "a new address must be unused, and without a secret a loopback address") {
   connect(named("b"));
   auto refusal_at = [&](const char* host) {
-    auto moved = named("c");
+    auto nodes = node.latest().nodes();
+    auto& moved = *std::ranges::find(nodes, "c", &member::name);
     moved.host = host;
     moved.port = named("b").port;
-    return refusal_of(with_member(node.latest(), moved), node, node.now).value_or(change_refusal{}).text;
+    return refusal_of({node.latest().number() + 1, nodes}, node, node.now).value_or(change_refusal{}).text;
   };
   CHECK(refusal_at("127.0.0.2").empty());
   CHECK(refusal_at("127.0.0.1").ends_with("remove-node b first"));

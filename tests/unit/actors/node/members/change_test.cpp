@@ -31,15 +31,8 @@ TEST_CASE("a plan moves, then replaces, then adds") {
         == "move node b to far:2;replace node c with the new node at h:3;add node d at h:4;");
 }
 
-TEST_CASE("a member leaves its address before another one takes it") {
-  CHECK(plan_for({{1, "a", "h", 2, all_roles}, {2, "b", "h", 3, all_roles}, {3, "c", "h", 4, all_roles}})
-        == "move node c to h:4;move node b to h:3;move node a to h:2;");
-}
-
-TEST_CASE("a plan refuses members that swap their addresses, and says so") {
-  auto refusal = "node a cannot move to h:2, because members would swap their addresses";
-  CHECK(plan_for({{1, "a", "h", 2, all_roles}, {2, "b", "h", 1, all_roles}}).starts_with(refusal));
-  CHECK(plan_for({{1, "a", "h", 2, all_roles}, {2, "b", "h", 3, all_roles}, {3, "c", "h", 1, all_roles}}).starts_with(refusal));
+TEST_CASE("members can swap their addresses") {
+  CHECK(plan_for({{1, "a", "h", 2, all_roles}, {2, "b", "h", 1, all_roles}}) == "move node a to h:2;move node b to h:1;");
 }
 
 TEST_CASE("a member that is down, unlisted, or has a new gateway needs no change") {
@@ -54,15 +47,13 @@ TEST_CASE("a node that cannot become a member stops a plan before it adds any no
   CHECK(with({1, "a", "h", 1, {"acceptor"}}).starts_with("node a has other roles"));
 }
 
-TEST_CASE("a node replaces the member of its name in one configuration, and a move removes no id") {
+TEST_CASE("a node replaces the member of its name in one configuration") {
   auto replaced = with_member(three, {9, "b", "h", 2, all_roles});
   CHECK_FALSE(check_successor(replaced, three));
   CHECK(replaced.acceptors() == node_set{1, 3, 9});
   CHECK(replaced.removed() == std::vector<node_id>{7, 2});
-  auto moved = with_member(replaced, {9, "b", "far", 2, all_roles});
-  CHECK(moved.removed() == replaced.removed());
-  CHECK(*moved.find(9) == member{9, "b", "far", 2, all_roles, 5});
-  CHECK(has(check_successor(with_member(moved, {2, "again", "h", 8, all_roles}), moved), "of a node that was removed"));
+  CHECK(*replaced.find(9) == member{9, "b", "h", 2, all_roles, 5});
+  CHECK(has(check_successor(with_member(replaced, {2, "again", "h", 8, all_roles}), replaced), "of a node that was removed"));
 }
 
 TEST_CASE("replacements continue beyond max_removed, and drop the oldest ids") {
