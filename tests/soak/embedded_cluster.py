@@ -13,7 +13,7 @@ import tempfile
 import threading
 import time
 
-from cluster import Failure, check, ctl, wait_until
+from cluster import Failure, check, ctl, forget_boot, wait_until
 from disks import Disk
 from groups import PAXOS_ROLES, Groups
 from isolation import own_mounts
@@ -196,7 +196,7 @@ class EmbeddedCluster(Groups):
             return [self.program, "client", self.config]
         if not self.features.in_code:
             return super().node_command(name, config)
-        listed = [name] if name in self.known_members and name in self.full_hosts else self.layout
+        listed = [name] if name in self.known_members else self.layout
         nodes = [word for each in listed for word in (each, self.peer_address(each), ",".join(self.layout[each]))]
         return [self.program, "in-code", name, self.data(name), self.secret_text, TOP + self.extra, *nodes]
 
@@ -233,6 +233,16 @@ class EmbeddedCluster(Groups):
 
     def lose_shared_memory(self, name):
         shutil.rmtree(os.path.join(self.shared_memory, name))
+        for note in glob.glob(self.data(name, "*") + "/replica.frontier/note"):
+            forget_boot(note)
+
+    def expect_refused_start(self, name):
+        """Starts a removed node as its supervisor would."""
+        environment = os.environ | self.variables(name)
+        done = subprocess.run(
+            self.node_command(name), env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60
+        )
+        check(done.returncode == 2 and "was removed" in done.stderr, "the removed node %s starts: %s" % (name, done.stderr))
 
     def supervise(self, load):
         """Restarts the nodes as the package's unit does, which leaves those with the status 0 or 2 alone."""

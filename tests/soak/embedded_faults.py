@@ -13,6 +13,7 @@ from nemesis import START_LIMIT, Fault, Kill, LoseSnapshot, Nemesis, PauseHost, 
 
 FAILURE_LIMIT = 150  # seconds until the bad commands of all groups have failed
 SERVICE_LIMIT = 60  # seconds until each process can use each group again
+QUERY_SECONDS, WRITES_BEYOND_WINDOW = 9, 400
 ALL = 99  # as `affected`: every node
 
 
@@ -153,6 +154,7 @@ class Move(EmbeddedFault):
         if not self.is_dead and not left:
             wait_until(lambda: cluster.processes[old].poll() == 0, "the removed node %s exits with status 0" % old, START_LIMIT)
             cluster.kill(old)
+            cluster.expect_refused_start(old)
         cluster.place(**{old: left})
         shutil.rmtree(cluster.data(old, self.group))
         if self.is_dead and left:
@@ -161,6 +163,30 @@ class Move(EmbeddedFault):
 
 class DeadMove(Move):
     name, is_dead, loses_data = "killed and moved", True, True
+
+
+class SlowQueries(EmbeddedFault):
+    """Keeps all replicas of a group but one busy with a query. That one must serve more writes than fit into the window."""
+
+    name, affected = "slow queries", ALL
+
+    def begin(self):
+        group = self.rng.randrange(self.cluster.count)
+        *busy, idle = self.rng.sample(self.cluster.hosts_of(group), len(self.cluster.hosts_of(group)))
+        self.nemesis.log("in group %d, only %s is idle" % (group, idle))
+        queries = [self.cluster.callers[node].start(group, "long-query", "-", "-", QUERY_SECONDS) for node in busy]
+        deadline = time.monotonic() + QUERY_SECONDS / 2
+        for _ in range(WRITES_BEYOND_WINDOW):
+            start = time.monotonic()
+            self.clients.append(idle, group)
+            check(time.monotonic() - start < QUERY_SECONDS / 2, "a write at %s has waited for the queries of %s" % (idle, busy))
+            if time.monotonic() > deadline:
+                break
+        for query in queries:
+            query.result(FAILURE_LIMIT)
+
+    def end(self):
+        pass
 
 
 class Upgrade(EmbeddedFault):
@@ -288,7 +314,7 @@ class RunawayCommand(BadCommand):
 class EmbeddedNemesis(Nemesis):
     FAULTS = (
         *(Kill, KillAll, Terminate, LoseSnapshot, Stop, PauseHost, SlowLinks, ResetLinks, KillClient, FullDisk, AllDisksFull),
-        *(PowerCut, AllPowerCut, Wipe, Move, DeadMove, Upgrade, RestoreBackup, RestoreDirectories),
+        *(PowerCut, AllPowerCut, Wipe, Move, DeadMove, Upgrade, RestoreBackup, RestoreDirectories, SlowQueries),
         *(BadCommand, BadCommand, EndlessCommand, RunawayCommand),
     )
     TWO_SHARE = 0.6

@@ -40,6 +40,18 @@ struct items {
   int64_t steps;
 };
 
+struct long_query {
+  int64_t seconds;
+
+  int64_t run() const {
+    for (auto end = std::chrono::steady_clock::now() + std::chrono::seconds{seconds}; std::chrono::steady_clock::now() < end;) {
+      std::this_thread::sleep_for(1ms);
+      synod::step::pause();
+    }
+    return seconds;
+  }
+};
+
 void suffer(const std::string& flaw) {
   if (flaw == "segfault")
     std::raise(SIGSEGV);
@@ -70,6 +82,7 @@ struct in_memory {
     return std::ssize(lists[x.key]);
   }
   std::string query(const items& x) const { return lists.contains(x.key) ? joined(lists.at(x.key)) : ""; }
+  int64_t query(const long_query& x) const { return x.run(); }
 };
 
 /// Triggers, FTS5 and RETURNING depend on what a connection has compiled before.
@@ -91,6 +104,7 @@ struct on_disk : synod::sqlite::database {
     suffer(x.flaw);
     return position.value();
   }
+  int64_t query(const long_query& x) const { return x.run(); }
   std::string query(const items& x) const {
     row<int64_t>("WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n LIMIT ?) SELECT count(*) FROM n", x.steps);
     return joined(rows<std::string>("SELECT item FROM items WHERE key = ? ORDER BY position", x.key));
@@ -108,6 +122,7 @@ synod::machine<State> described() {
     .template command<setup>("setup")
     .template command<append>("append")
     .template command<items>("items")
+    .template command<long_query>("long-query")
     .version(static_cast<uint16_t>(std::stoi(variable("RELEASE"))));
 }
 
@@ -175,6 +190,8 @@ void serve_calls(const std::function<synod::typed_client<State>(unsigned)>& clie
       client.call(setup{}, synod::no_timeout).then([id](auto& x) { send_answer(id, [&] { return x.get(), ""; }); });
     } else if (command == "items") {
       client.call(items{key, number}, 10s).then([id](auto& x) { send_answer(id, [&] { return x.get(); }); });
+    } else if (command == "long-query") {
+      client.call(long_query{number}, 1min).then([id](auto& x) { send_answer(id, [&] { return x.get(), ""; }); });
     } else if (command == "local-items") {
       nodes.with(group, id, [&](auto& node) {
         node.read_local(items{key, number}).then([id](auto& x) {
