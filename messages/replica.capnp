@@ -15,7 +15,7 @@ struct Leading {
   freeSlot @2 :UInt64;       # the first slot after all slots that the leader has proposed or knows to be decided
   clusterTime @3 :Leadership.ClusterTime;
   full @4 :List(UInt32);     # acceptors whose full disks prevent a quorum; replicas refuse new requests unless this is empty
-  proposer @5 :UInt32;       # if the leader's node has no replica: the replica to which the others forward requests, or else 0
+  proposer @5 :UInt32;       # the replica to which the others forward requests, unless it is that of the leader's node; or else 0
   awaitsAcceptor @6 :Bool;   # the leader's node was restored, and its cluster file names further acceptors
 }
 

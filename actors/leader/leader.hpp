@@ -257,6 +257,7 @@ private:
   void on_ping_interval(time_point now);
   void check_wall_clock(time_point now);
   void tick_while_active(active& leading, time_point now);
+  node_id choose_proposer();
   void send_leading(const active& leading);
   void on_peer(const peer& change);
   void on_leader_peer(const typed_peer<leader_actor>& change);

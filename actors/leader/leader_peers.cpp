@@ -66,6 +66,20 @@ void leader::tick_while_active(active& leading, time_point now) {
   publish_lease(leading);
 }
 
+/// Returns `Leading.proposer`. A replica beside another leader never stands in, because that leader takes over instead.
+node_id leader::choose_proposer() {
+  auto& members = peers_->members.latest();
+  auto now = running_time();
+  if (!members.replicas().contains(options_.node))
+    return proposer_.choose(members.replicas(), now);
+  auto own = transfer_.local();
+  node_set without_leader;
+  for (auto node : members.replicas())
+    if (!members.leaders().contains(node))
+      without_leader.insert(node);
+  return proposer_.stand_in(without_leader, {own.slot_out, own.full_window}, transfer_.is_grace_over(now), now);
+}
+
 void leader::send_leading(const active& leading) {
   builder<schema::Leading> built;
   write(ballot_, built->initBallot());
@@ -73,8 +87,7 @@ void leader::send_leading(const active& leading) {
   built->setFreeSlot(leading.free_slot());
   built->setAwaitsAcceptor(options_.awaits_acceptor);
   write(cluster_time(), built->initClusterTime());
-  if (auto& replicas = peers_->members.latest().replicas(); !replicas.contains(options_.node))
-    built->setProposer(proposer_.choose(replicas, running_time()));
+  built->setProposer(choose_proposer());
   auto full = built->initFull(static_cast<unsigned>(leading.blocking.size()));
   unsigned i = 0;
   for (auto acceptor : leading.blocking)

@@ -36,6 +36,7 @@ public:
 
   /// Never call this on a node without a replica.
   void set_local_progress(local_replica reported) { local_ = reported; }
+  local_replica local() const { return local_.value_or(local_replica{}); }
   bool is_local_loading() const { return local_ && local_->is_loading; }
   slot_number local_progress() const { return local_ && local_->can_propose ? local_->slot_out : 0; }
   /// Records the progress of the replica on the node of another leader.
@@ -44,11 +45,12 @@ public:
 
   /// Restarts the grace period. Call for each proposal, and when the leader becomes active.
   void on_proposal(time_point now) { last_healthy_ = now; }
+  bool is_grace_over(time_point now) const { return now - last_healthy_ >= times_.min_timeout; }
   /// Returns the connected leader with the most advanced replica, or `nullopt` if a transfer is unnecessary or would not help.
   std::optional<node_id> successor(const node_set& connected, time_point now) {
     if (!local_ || (local_->can_propose && local_->full_window == 0))
       last_healthy_ = now;
-    if (now - last_healthy_ < times_.min_timeout)
+    if (!is_grace_over(now))
       return std::nullopt;
     std::optional<node_id> best;
     slot_number performed_below = local_->slot_out;

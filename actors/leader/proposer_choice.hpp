@@ -1,4 +1,4 @@
-// The replica that proposes if the leader's node has none.
+// The replica that proposes if the leader's node has none, or only a blocked one.
 #pragma once
 
 #include "synod/actors/role/replica_lag.hpp"
@@ -49,6 +49,15 @@ public:
     auto best = std::ranges::max_element(ready_, {}, [](auto& entry) { return entry.second.slot_out; });
     if (present.full_window != 0 && is_far_ahead(best->second.slot_out, present.slot_out, present.full_window))
       chosen_ = best->first;
+    return chosen_;
+  }
+
+  /// Returns one of `replicas` that proposes instead of the leader's `own` replica, or 0. A stand-in starts only if proposals
+  /// are overdue, and stays while it is far ahead of a full window.
+  node_id stand_in(const node_set& replicas, progress own, bool is_overdue, time_point now) {
+    auto is_needed = own.full_window != 0 && (chosen_ != 0 || is_overdue);
+    if (!is_needed || choose(replicas, now) == 0 || !is_far_ahead(ready_.at(chosen_).slot_out, own.slot_out, own.full_window))
+      chosen_ = 0;
     return chosen_;
   }
 

@@ -538,9 +538,14 @@ void replica::on_leading(const message<schema::Leading>& leading) {
 void replica::on_heartbeat(const message<schema::Heartbeat>& heartbeat) {
   leader_.on_heartbeat(*heartbeat, clock().now());
   auto& members = execution_->members();
-  if (!members.empty() && !members.latest().replicas().contains(heartbeat->getBallot().getLeader())) {
+  if (members.empty())
+    return;
+  auto sender = heartbeat->getBallot().getLeader();
+  if (!members.latest().replicas().contains(sender)) {
     progress_.repeat(progress_reports::news::progress); // Such a leader chooses a proposer among the replicas that report.
     report_performed();
+  } else if (auto* to = leaders_.find(sender); to && !members.latest().leaders().contains(options_.node)) {
+    send(to->handle, progress_report()); // This replica may have to stand in for that leader's.
   }
 }
 

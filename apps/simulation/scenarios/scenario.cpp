@@ -34,12 +34,12 @@ plan plan_of_scenario(const run_options& options, const registry& known) {
     fixed.cluster_file +=
       fmt::format("[[node]]\nname = \"{}\"\naddress = \"127.0.0.1:{}\"\n", static_cast<char>('a' + i), 7301 + i);
     auto is_full = i < shape.full_nodes || i >= members;
+    auto leads = shape.full_nodes_lead && (i < shape.full_nodes - shape.nodes_without_leader || i >= members);
     if (!is_full && i < shape.full_nodes + shape.witnesses)
       fixed.cluster_file += shape.full_nodes_lead ? "roles = [\"acceptor\"]\n" : "roles = [\"leader\", \"acceptor\"]\n";
     else
       fixed.cluster_file += fmt::format("resp = \"{}\"\nroles = [{}{}{}\"gateway\"]\n", 7201 + i, is_full ? "\"replica\", " : "",
-                                        is_full && shape.full_nodes_lead ? "\"leader\", " : "",
-                                        is_full && shape.full_nodes_vote ? "\"acceptor\", " : "");
+                                        leads ? "\"leader\", " : "", is_full && shape.full_nodes_vote ? "\"acceptor\", " : "");
   }
   fixed.config = parse();
   fixed.first_release = shape.release;

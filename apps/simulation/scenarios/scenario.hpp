@@ -22,6 +22,7 @@ struct scenario_cluster {
   bool is_running = true;                          ///< false: the script starts the nodes, whose disks are empty
   state_machine_definition (*machine)() = nullptr; ///< replaces the store; needs a command `set` with two arguments
   role_definition (*role)() = nullptr;             ///< replaces the role of the same name; an interceptor runs on all nodes
+  unsigned nodes_without_leader = 0;               ///< the last of the full nodes
 
   static constexpr unsigned idle_hosts = 3;
   unsigned members() const { return full_nodes + witnesses + gateways; }
