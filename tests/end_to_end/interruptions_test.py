@@ -244,6 +244,9 @@ def test_a_runtime_directory_that_each_restart_deletes_is_reported_and_avoided(m
     assert "was deleted, although the host has not restarted" in cluster.problems()["no-shared-page"]
     assert cluster.start_breaking("kill")().startswith(CRASHED)
     assert cluster.call("a", "ADD", 1) == 2
+    assert cluster.terminate("a") == 0
+    cluster.start("a")
+    assert os.listdir("/dev/shm/a"), "a clean restart does not return to the operator's directory"
 
 
 def test_a_copy_on_the_same_host_leaves_the_page_of_the_original(serving):

@@ -99,9 +99,11 @@ void frontier_files::create_page(contents& into) {
   page_.token = created->token;
 }
 
-// With the token in the file, the next process would report the page as lost.
+// With the token in the file, the next process would report the page as lost. That process also returns to the first place,
+// because the operator may have repaired it.
 void frontier_files::remove_page() const {
   auto stored = read_block(*files_, directory_ / note_file);
+  stored.page.place = 0;
   if (page_.token != 0 && std::exchange(stored.page.token, 0) == page_.token && !write_block(stored))
     pages_->remove(page_.token);
 }
