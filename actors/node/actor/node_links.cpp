@@ -122,11 +122,12 @@ void node_links::connect_instead(node_id other) {
 }
 
 /// A member that has lost its directory dials nobody, and only a dial keeps it from bootstrapping a second cluster. The first
-/// call therefore dials all members. An even earlier dial would collide with those of nodes that start together.
+/// call therefore dials all absent members. An earlier dial would collide with those of nodes that start together.
 void node_links::connect_to_absent() {
   if (std::exchange(is_starting_, false))
     for (auto& [other, link] : links_.all())
-      connect_instead(other);
+      if (!link.connection())
+        connect_instead(other);
   for (auto other : links_.report_absent(actor_.clock().now()))
     connect_instead(other);
 }
@@ -381,7 +382,7 @@ std::optional<std::string> node_links::check(schema::Hello::Reader hello) const 
 }
 
 void node_links::note_other_cluster(schema::Hello::Reader hello) {
-  if (hello_.is_of_other_cluster(hello, *options_.file))
+  if (hello_.is_of_other_cluster(hello))
     links_.note_other_cluster(fmt::format("node {} at {}", hello.getNode().cStr(), to_string(address_of(hello))),
                               actor_.clock().now());
 }
@@ -402,7 +403,7 @@ std::optional<std::string> node_links::examine(schema::Hello::Reader hello, cons
     return second_process_error(hello.getNode().cStr());
   if (auto missing = hello_.missing_start(hello)) {
     if (hello_.proves_second_cluster(hello))
-      return exit_as_second_cluster(hello, from, *missing);
+      return exit_as_second_cluster(hello);
     if (!hello_.sender_of(hello)) // The sender may have joined a cluster of clones.
       return unknown_witness_error(hello.getNode().cStr(), members_.self().name);
     exit_as_older_copy(hello.getNode().cStr(), from, *missing);
@@ -419,8 +420,7 @@ std::optional<std::string> node_links::examine(schema::Hello::Reader hello, cons
 
 /// A copy from before the cluster has grown is its own majority, so only the mark keeps it from serving after a restart. Returns
 /// the reason to refuse the sender.
-std::string node_links::exit_as_second_cluster(schema::Hello::Reader hello, const handle& from,
-                                               directory_history::start missing) {
+std::string node_links::exit_as_second_cluster(schema::Hello::Reader hello) {
   auto mark = options_.directory / data_directory::second_cluster_file;
   auto proof = fmt::format("node {} at {} has worked with a later copy of the data directory of node {}", hello.getNode().cStr(),
                            to_string(address_of(hello)), members_.self().name);
@@ -428,12 +428,7 @@ std::string node_links::exit_as_second_cluster(schema::Hello::Reader hello, cons
   // The write blocks the loop on purpose: no role may take another step.
   if (auto failure = write_atomically(*options_.files, mark, std::as_bytes(std::span{text})))
     text += ". Do not start this node again, because that file cannot be written: " + text_of(failure);
-  if (hello_.sender_of(hello)) {
-    options_.log->error("{}", text);
-    exit_as_older_copy(hello.getNode().cStr(), from, missing);
-  } else {
-    options_.exit_for_good(text);
-  }
+  options_.exit_for_good(text);
   return proof;
 }
 

@@ -97,7 +97,7 @@ private:
   std::optional<std::string> check(schema::Hello::Reader hello) const;
   std::optional<std::string> examine(schema::Hello::Reader hello, const handle& from);
   void note_other_cluster(schema::Hello::Reader hello);
-  std::string exit_as_second_cluster(schema::Hello::Reader hello, const handle& from, directory_history::start missing);
+  std::string exit_as_second_cluster(schema::Hello::Reader hello);
   void exit_as_older_copy(const std::string& witness, const handle& from, directory_history::start missing);
   void take_evidence(schema::Hello::Reader hello);
   void store_identities(std::function<void()> then, std::function<void()> otherwise = [] {});

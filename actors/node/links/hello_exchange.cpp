@@ -179,11 +179,11 @@ bool hello_exchange::proves_second_cluster(schema::Hello::Reader hello) const {
   return false;
 }
 
-bool hello_exchange::is_of_other_cluster(schema::Hello::Reader hello, const cluster& file) const {
+bool hello_exchange::is_of_other_cluster(schema::Hello::Reader hello) const {
   if (hello.getCluster() != config_->name.c_str() || hello.getClusterId() == 0)
     return false;
   return hello.getClusterId() != config_->id || contradict(configurations_of(hello.getConfigurations()), members_)
-         || (!members_.knows(hello.getId()) && (missing_start(hello) || check_moves(hello, file)));
+         || (!members_.knows(hello.getId()) && missing_start(hello));
 }
 
 peer_identities::entries hello_exchange::reports_in(schema::Hello::Reader hello) const {

@@ -50,8 +50,8 @@ public:
   /// Returns whether this node is its own majority, and the sender has a later configuration with this node at this address.
   /// Requires a sender that has passed `check`, and a `missing_start`.
   bool proves_second_cluster(schema::Hello::Reader hello) const;
-  /// Returns whether the sender belongs to a cluster of this name that has another history, or may belong to one.
-  bool is_of_other_cluster(schema::Hello::Reader hello, const cluster& file) const;
+  /// Returns whether the sender belongs to a cluster of this name that has another history.
+  bool is_of_other_cluster(schema::Hello::Reader hello) const;
   /// Returns the sender's entries for the present and former members, except for this node. The result is empty unless the sender
   /// is a member.
   peer_identities::entries reports_in(schema::Hello::Reader hello) const;

@@ -268,9 +268,9 @@ TEST_CASE_FIXTURE(fixture, "missing nodes and a missing majority are logged once
   CHECK_FALSE(has(logged.str(), "majority")); // The others may be about to start, too.
   pass_answering(std::chrono::seconds{7}, false);
   auto text = logged.str();
-  CHECK(has(text, "node a has not connected"));
-  CHECK(has(text, "node b has not connected"));
-  CHECK(text.find("node a has") == text.rfind("node a has"));
+  CHECK(has(text, "node a is unreachable"));
+  CHECK(has(text, "node b is unreachable"));
+  CHECK(text.find("node a is") == text.rfind("node a is"));
   CHECK(has(text, "no majority: 1 of 3"));
   CHECK(host->reported("node is now without a majority"));
   CHECK(text.find("majority") == text.rfind("majority"));
