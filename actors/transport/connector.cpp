@@ -102,10 +102,9 @@ private:
 } // namespace
 
 connector_actor spawn_connector(caf::actor_system& system, std::shared_ptr<const cluster_keys> keys, const std::string& name,
-                                const std::string& expected) {
+                                const std::string& expected, name_lookup lookup) {
   return system.spawn<connector, caf::detached + caf::hidden>(
-    link_handshake::options{std::move(keys), name, to_string(system.node()), expected},
-    name.empty() ? name_lookup::patient : name_lookup::limited); // A tool tries only once.
+    link_handshake::options{std::move(keys), name, to_string(system.node()), expected}, lookup);
 }
 
 } // namespace synod

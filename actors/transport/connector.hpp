@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/transport/cluster_keys.hpp"
+#include "synod/actors/transport/tcp.hpp"
 
 #include <caf/all.hpp>
 
@@ -23,7 +24,8 @@ using connector_actor =
   caf::typed_actor<caf::replies_to<caf::connect_atom, std::string, uint16_t>::with<caf::strong_actor_ptr>>; // host, port
 
 /// `name`: the name of this node; empty for a tool. `expected`: the name of the other node; empty: every node is accepted.
+/// A caller that tries only once needs the patient `lookup`.
 connector_actor spawn_connector(caf::actor_system& system, std::shared_ptr<const cluster_keys> keys, const std::string& name,
-                                const std::string& expected = {});
+                                const std::string& expected = {}, name_lookup lookup = name_lookup::limited);
 
 } // namespace synod

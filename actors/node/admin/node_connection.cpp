@@ -7,7 +7,7 @@
 namespace synod::ctl {
 
 node_connection::node_connection(caf::scoped_actor& self, const cluster& file, const endpoint& where)
-  : self_{self}, connector_{spawn_connector(self->system(), std::make_shared<cluster_keys>(file), {})} {
+  : self_{self}, connector_{spawn_connector(self->system(), std::make_shared<cluster_keys>(file), {}, {}, name_lookup::patient)} {
   self_->request(connector_, reply_timeout, caf::connect_atom::value, where.host, where.port)
     .receive([&](const caf::strong_actor_ptr& found) { node_ = found; }, [&](const caf::error& why) { problem_ = why; });
   if (!node_ && !problem_)

@@ -42,7 +42,8 @@ public:
         targets_[selected_.back()].node = node;
         continue;
       }
-      targets_.push_back({node, spawn_connector(system_, std::make_shared<cluster_keys>(file_), {}), {}, {}});
+      targets_.push_back(
+        {node, spawn_connector(system_, std::make_shared<cluster_keys>(file_), {}, {}, name_lookup::patient), {}, {}});
       request.emplace_back(targets_.size() - 1, ask(targets_.back()));
     }
     for (auto& [i, connecting] : request)
