@@ -116,7 +116,7 @@ std::optional<std::string> layout_conflict(std::string_view own, std::string_vie
     return fmt::format(
       "this program declares the notification \"{}\", but {} has \"{}\" instead. A released notification must keep "
       "its name, which includes its namespace: in the later release, give the type the member static constexpr auto "
-      "notification_name with the earlier name. If the earlier type is unrelated, keep declaring it",
+      "notification_name with the earlier name. If both names have been released, declare both types, with their fields",
       only_here->path.substr(notification_path.size()), other_name, only_there->path.substr(notification_path.size()));
   auto problem = first_unmatched_entry(*here, "this program", *there, other_name, compared);
   return problem ? problem : first_unmatched_entry(*there, other_name, *here, "this program", compared);
