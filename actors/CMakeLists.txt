@@ -40,11 +40,11 @@ synod_headers(synod node/process built_in.hpp)
 synod_headers(synod role cluster.hpp definition.hpp digest.hpp disk.hpp environment.hpp events.hpp leader_info.hpp memory_budget.hpp
   machine_definition.hpp options.hpp paxos_event.hpp paxos_hooks.hpp progress.hpp registry.hpp remote_actors.hpp sockets.hpp
   storage_format.hpp timing.hpp units.hpp user_table.hpp)
-synod_headers(synod role/diagnostics check_invariant.hpp log_throttle.hpp loop_activity.hpp never_destroyed.hpp simulator_hooks.hpp)
+synod_headers(synod role/diagnostics check_invariant.hpp log_throttle.hpp never_destroyed.hpp simulator_hooks.hpp)
 synod_headers(synod role/flow backoff.hpp flow_control.hpp peers.hpp transfer_watch.hpp)
 synod_headers(synod role/hosting error_handlers.hpp own_process.hpp pinned.hpp step_observer.hpp worker.hpp)
 synod_headers(synod role/machine command_table.hpp key_groups.hpp machine_attempt.hpp machine_context.hpp machine_storage.hpp
   machine_traits.hpp machine_wrapper.hpp reply.hpp self_raising.hpp snapshot_sink.hpp snapshot_source.hpp state_machine.hpp
   state_preview.hpp)
-synod_headers(synod role/running retry_gate.hpp)
+synod_headers(synod role/running loop_activity.hpp retry_gate.hpp)
 synod_headers(synod trees tree.hpp tree_builder.hpp tree_nodes.hpp)

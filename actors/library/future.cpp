@@ -1,7 +1,7 @@
 #include "synod/actors/library/future.hpp"
 
 #include "synod/actors/library/tenure.hpp"
-#include "synod/actors/role/diagnostics/loop_activity.hpp"
+#include "synod/actors/role/running/loop_activity.hpp"
 
 #include <thread>
 

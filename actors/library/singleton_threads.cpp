@@ -1,7 +1,7 @@
 #include "synod/actors/library/singleton_threads.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/diagnostics/loop_activity.hpp"
+#include "synod/actors/role/running/loop_activity.hpp"
 
 #include <system_error>
 

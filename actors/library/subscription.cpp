@@ -1,6 +1,6 @@
 #include "synod/actors/library/subscription.hpp"
 
-#include "synod/actors/role/diagnostics/loop_activity.hpp"
+#include "synod/actors/role/running/loop_activity.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
 namespace synod {

@@ -1,7 +1,7 @@
 // Reports a role that blocks the loop.
 #pragma once
 
-#include "synod/actors/role/diagnostics/loop_activity.hpp"
+#include "synod/actors/role/running/loop_activity.hpp"
 #include "synod/actors/transport/watchdog.hpp"
 
 namespace synod {

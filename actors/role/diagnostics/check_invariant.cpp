@@ -1,8 +1,8 @@
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 
-#include "synod/actors/role/diagnostics/loop_activity.hpp"
 #include "synod/actors/role/diagnostics/never_destroyed.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
+#include "synod/actors/role/running/loop_activity.hpp"
 
 #include <cstdio>
 #include <utility>

@@ -1,8 +1,8 @@
 // Lets one object per thread follow every step of the roles.
 #pragma once
 
-#include "synod/actors/role/diagnostics/loop_activity.hpp"
 #include "synod/actors/role/hosting/pinned.hpp"
+#include "synod/actors/role/running/loop_activity.hpp"
 
 #include <caf/mailbox_element.hpp>
 #include <caf/scheduled_actor.hpp>

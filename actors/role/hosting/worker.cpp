@@ -1,8 +1,8 @@
 #include "synod/actors/role/hosting/worker.hpp"
 
-#include "synod/actors/role/diagnostics/loop_activity.hpp"
 #include "synod/actors/role/environment.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
+#include "synod/actors/role/running/loop_activity.hpp"
 
 #include <pthread.h>
 

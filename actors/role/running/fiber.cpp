@@ -1,7 +1,7 @@
 #include "synod/actors/role/running/fiber.hpp"
 
-#include "synod/actors/role/diagnostics/loop_activity.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
+#include "synod/actors/role/running/loop_activity.hpp"
 
 #include <boost/context/fiber.hpp>
 #include <boost/context/protected_fixedsize_stack.hpp>

@@ -1,8 +1,8 @@
 // Virtual time and the deterministic scheduler.
 #pragma once
 
-#include "synod/actors/role/diagnostics/loop_activity.hpp"
 #include "synod/actors/role/hosting/freeze_detector.hpp"
+#include "synod/actors/role/running/loop_activity.hpp"
 #include "synod/apps/simulation/plan/random_stream.hpp"
 #include "synod/messages/roles.hpp"
 
