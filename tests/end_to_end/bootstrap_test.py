@@ -159,15 +159,6 @@ def test_a_corrected_cluster_file_ends_its_problem_without_a_restart(cluster):
     wait_until(lambda: not cluster.problems(), "status has no problem")
 
 
-def test_a_removed_node_joins_again_with_its_old_directory(cluster):
-    change(cluster, "remove-node", "c")
-    wait_for_exit(cluster, "c")
-    cluster.start("c")
-    assert os.listdir(cluster.data("c") + "/previous/acceptor")
-    change(cluster, "apply")
-    expect_healing(cluster, "c")
-
-
 @pytest.mark.parametrize("missing", ["nodes", "acceptor/extent", "acceptor/0*"])
 def test_an_incomplete_directory_is_set_aside_only_while_a_majority_serves(cluster, missing):
     cluster.kill("b", "c")

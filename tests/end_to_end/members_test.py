@@ -408,7 +408,9 @@ def test_nodes_that_have_all_moved_start_with_the_old_file(cluster):
     cluster.write_config(cluster.config, cluster.layout)
     cluster.start(*"abc")
     time_to_write = cluster.wait_for_service()
-    wait_until(lambda: not cluster.problems(), "synod-ctl finds the nodes at the addresses of its file")
+    wait_until(lambda: list(cluster.problems()) == ["address-changed"], "synod-ctl finds the nodes at the addresses of its file")
+    change(cluster, "apply")
+    wait_until(lambda: not cluster.problems(), "one change records all addresses")
     assert "other nodes first try" in open(cluster.log("a")).read(), "node a does not log that its address differs"
     print("writes after %.1f s" % time_to_write)
 

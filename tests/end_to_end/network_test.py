@@ -16,6 +16,7 @@ import redis
 
 from cluster import Cluster
 from hosts import HOSTS, OUTAGES, TAG
+from members import ctl
 from network import ip
 
 LARGEST_VALUE = 8 << 20
@@ -194,7 +195,7 @@ def test_the_status_names_a_silent_name_server(start_hosts, start, scratch):
     name_server.bind(("127.0.0.1", 53))
     with open(scratch + "/resolv.conf", "w") as file:
         file.write("nameserver 127.0.0.1\noptions timeout:30\n")
-    cluster = start(Cluster(secret="a secret of this test only"))
+    cluster = start(Cluster(secret=os.urandom(16).hex()))
     cluster.wait_for_service()
     subprocess.run(["mount", "--bind", file.name, "/etc/resolv.conf"], check=True)
     cluster.kill("a", "c")
@@ -203,5 +204,6 @@ def test_the_status_names_a_silent_name_server(start_hosts, start, scratch):
     cluster.launch("a", config=named.name)
     cause = "the name server does not answer for c.synod.test"
     wait_until(lambda: cluster.logged("a", cause), "the log has no cause", 25)
-    assert cause in str(cluster.status()["a"])
+    # The node alternates between this address and the stored one.
+    wait_until(lambda: cause in ctl(cluster, "status", "--node=a")[1], "the status has no cause", 25)
     assert cluster.terminate("a") == 0

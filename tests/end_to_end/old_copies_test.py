@@ -152,7 +152,6 @@ def test_a_clone_of_a_stopped_node_is_refused():
 
 def test_a_copy_from_before_the_growth_stays_stopped():
     with Cluster(layout={"a": EVERY_ROLE}) as cluster:
-        cluster.start("a")
         write(cluster, "a")
         assert cluster.terminate("a") == 0
         copy, alone = cluster.dir + "/copy", cluster.dir + "/alone.conf"
