@@ -66,7 +66,7 @@ void leader::tick_while_active(active& leading, time_point now) {
   publish_lease(leading);
 }
 
-/// Returns `Leading.proposer`. A replica beside another leader never stands in, because that leader takes over instead.
+/// Returns `Leading.proposer`. A replica whose node has another leader never stands in, because that leader takes over instead.
 node_id leader::choose_proposer() {
   auto& members = peers_->members.latest();
   auto now = running_time();

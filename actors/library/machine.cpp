@@ -30,7 +30,7 @@ uint64_t step::random() {
 }
 
 void step::pause() {
-  fiber::pause_user_code();
+  machine_context::pause();
 }
 
 void step::emit_bytes(std::string_view content) {
@@ -145,7 +145,7 @@ public:
 
   void apply(arguments command, reply result, context& at) override {
     while (reading_)
-      step::pause();
+      context::pause();
     auto& entry = entry_of(command);
     if (at.attempt && at.attempt->number() != operation_.attempt)
       operation_ = {at.attempt->number(), last_, writes_, uncommitted_.size()};

@@ -37,7 +37,7 @@ caf::expected<address_list> addresses_of(const endpoint& where, int flags) {
   return address_list{found, ::freeaddrinfo};
 }
 
-/// Nothing can interrupt `getaddrinfo`, so it runs in a thread that nobody waits for. A later call takes over a lookup that has
+/// Nothing can interrupt `getaddrinfo`, so it runs in a detached thread. A later call takes over a lookup that has
 /// exceeded its limit, because a slow name server would otherwise never help. Bound: one lookup for each address.
 caf::expected<address_list> addresses_within(const endpoint& where, std::chrono::milliseconds limit) try {
   if (auto numeric = addresses_of(where, AI_NUMERICHOST))

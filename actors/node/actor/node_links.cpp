@@ -121,7 +121,7 @@ void node_links::connect_instead(node_id other) {
     connect(other);
 }
 
-/// A member that has lost its directory dials nobody, and only a dial keeps it from bootstrapping a second cluster. The first
+/// A member that has lost its directory dials no node, and only a dial keeps it from bootstrapping a second cluster. The first
 /// call therefore dials all absent members. An earlier dial would collide with those of nodes that start together.
 void node_links::connect_to_absent() {
   if (std::exchange(is_starting_, false))

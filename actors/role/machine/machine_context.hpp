@@ -53,7 +53,7 @@ struct machine_context {
   void warn(std::string_view text) const;
 
   /// Lets the node's other actors run, and then returns. A long `apply`, `end_transaction` or `query` should call this every few
-  /// milliseconds, or it causes an election. Never call it in a `catch` block or a destructor. Elsewhere it does nothing, and so
+  /// milliseconds, or it causes an election. Never call it in a destructor. Elsewhere it does nothing, and so
   /// in a state machine that may block.
   ///
   /// All other commands and queries wait. Meanwhile, the replica calls only `describe`, `work`, `next_deadline`, and the

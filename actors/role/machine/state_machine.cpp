@@ -33,7 +33,7 @@ void machine_context::warn(std::string_view text) const {
 }
 
 void machine_context::pause(std::string_view activity) {
-  fiber::pause(activity);
+  fiber::pause_user_code(activity);
 }
 
 position machine_context::emit(std::string_view content) {

@@ -181,10 +181,10 @@ void fiber::pause(std::string_view activity) {
     throw abandoned{};
 }
 
-void fiber::pause_user_code() {
+void fiber::pause_user_code(std::string_view activity) {
   if (running_fiber)
     running_fiber->is_in_user_code_ = true;
-  pause();
+  pause(activity);
 }
 
 } // namespace synod

@@ -40,7 +40,7 @@ public:
   /// Returns from the `start` or `resume` that runs the caller. Does nothing outside of a task.
   static void pause(std::string_view activity = {});
   /// Like `pause`, for code that relies on the state of its thread.
-  static void pause_user_code();
+  static void pause_user_code(std::string_view activity);
 
 private:
   class contexts;

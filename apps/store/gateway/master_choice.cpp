@@ -186,7 +186,7 @@ node_id master_choice::evicted() const {
   if (!latest_ || !is_vacant())
     return 0;
   auto cannot_serve = has_master_resigned() && vacant_rounds_ >= grace_rounds;
-  if (cannot_serve && master_session_ == 0 && find(latest_->master.node)->session != 0) // That session is still new.
+  if (cannot_serve && master_session_ == 0 && find(latest_->master.node)->session != 0) // The session is still new.
     return 0;
   return cannot_serve || has_master_ended() ? latest_->master.node : 0;
 }

@@ -3,6 +3,7 @@
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
 #include "synod/actors/role/machine/state_machine.hpp"
+#include "synod/actors/role/running/fiber.hpp"
 #include "synod/apps/store/protocol/store_contract.hpp"
 #include "synod/apps/store/state/store_limits.hpp"
 
@@ -115,7 +116,7 @@ public:
     if (!is_pause_due() || !(is_in_transaction_ || long_))
       return;
     pause_at_ = total_ + work_between_pauses;
-    machine_context::pause(is_in_transaction_ ? transaction_name() : std::string{"command "} + long_->name);
+    fiber::pause(is_in_transaction_ ? transaction_name() : std::string{"command "} + long_->name);
   }
   /// Names the latest script or transaction for operators.
   std::string transaction_name() const { return script_.empty() ? "a transaction" : "script " + script_; }

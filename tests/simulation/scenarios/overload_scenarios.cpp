@@ -339,7 +339,7 @@ constexpr scenario all_overload_scenarios[] = {
    "the same holds if the leaders run on other nodes",
    two_replicas_query,
    {.witnesses = 2, .options = small_window, .full_nodes_lead = false, .machine = with_service.machine}},
-  {"two-replicas-query-beside-one-leader",
+  {"two-replicas-query-with-one-leader",
    "the same holds if only one of the three nodes has a leader",
    two_replicas_query,
    {.options = small_window, .gateways = 1, .machine = with_service.machine, .nodes_without_leader = 2}},

@@ -372,7 +372,7 @@ void gateway_prefers_near_replica(scripted_cluster& cluster) {
 }
 
 // The request to close the master's session waits for a majority, and so arrives after the new process has opened its own.
-void master_restarts_beside_frozen_node(scripted_cluster& cluster) {
+void master_restarts_during_freeze(scripted_cluster& cluster) {
   for (auto down_time : {100ms, 500ms, 900ms, 1500ms})
     for (auto frozen : {1u, 2u}) {
       auto nodes = await_master(cluster);
@@ -394,8 +394,8 @@ void master_restarts_beside_frozen_node(scripted_cluster& cluster) {
 }
 
 constexpr scenario all_sentinel_scenarios[] = {
-  {"master-restarts-beside-frozen-node", "a master that was killed while another node is frozen keeps its new clients",
-   master_restarts_beside_frozen_node},
+  {"master-restarts-during-freeze", "a master that was killed while another node is frozen keeps its new clients",
+   master_restarts_during_freeze},
   {"master-is-killed", "the other nodes announce a new master within 100 ms, and keep it", master_is_killed},
   {"master-freezes", "the other nodes replace a frozen master within 2.25 s, and keep the new one", master_freezes},
   {"master-is-cut-off", "the other nodes replace a master that is cut off within 2.25 s, and keep the new one",
