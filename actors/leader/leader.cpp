@@ -428,7 +428,8 @@ void leader::on_performed(const message<schema::Performed>& report) {
   auto below = report->getBelow();
   auto was_loading = transfer_.is_local_loading();
   auto is_loading = below == 0, is_ready = can_propose(*report, options_.window);
-  auto full_window = report->getMissing() >= options_.window ? options_.window : 0;
+  auto window = report->getRules() == 0 ? 1 : options_.window; // Without a version, a replica proposes one slot at a time.
+  auto full_window = report->getMissing() >= window ? window : 0;
   if (report->getNode() == options_.node)
     transfer_.set_local_progress({below, is_ready, is_loading, full_window});
   if (peers_->replicas.find(report->getNode()))

@@ -209,8 +209,9 @@ TEST_CASE_FIXTURE(leader_fixture, "a passive leader's timeout shrinks with the d
 TEST_CASE_FIXTURE(leader_fixture, "a leader whose replica lags asks a leader with an up-to-date replica to take over") {
   start();
   become_active({}, 10'000);
-  auto report_progress = [&](slot_number below) {
+  auto report_progress = [&](slot_number below, uint16_t rules = 3) {
     builder<schema::Performed> performed;
+    performed->setRules(rules);
     performed->setBelow(below);
     performed->setMissing(10'000 - below);
     performed->setLagMs(200);
@@ -229,6 +230,8 @@ TEST_CASE_FIXTURE(leader_fixture, "a leader whose replica lags asks a leader wit
   CHECK(asked_to_lead());
   report_progress(9'900);
   CHECK_FALSE(asked_to_lead());
+  report_progress(9'999, 0); // The first slot of a cluster fills its window.
+  CHECK(asked_to_lead());
 }
 
 TEST_CASE_FIXTURE(leader_fixture, "a passive leader or candidate does not claim to be active") {
