@@ -189,7 +189,7 @@ std::string second_cluster_error(const std::filesystem::path& mark, bool is_from
   return fmt::format(
     "{}: is a copy from before the cluster has grown, and would serve as a second cluster. It may have acknowledged writes that "
     "the cluster lacks, so keep it. To join the cluster, move the directory aside, {}. If the other nodes have no majority, "
-    "restore the cluster from the directories of all nodes. Only if this directory is the real one, "
+    "restore the cluster from their directories, without this one. Only if this directory is the real one, "
     "stop the nodes that have joined its copy, and delete the file {}",
     mark.parent_path().string(),
     is_from_program ? "list a running member in cluster_options::nodes, and start the node"
