@@ -252,9 +252,11 @@ def test_a_runtime_directory_that_each_restart_deletes_is_reported_and_avoided(m
 def test_a_copy_on_the_same_host_leaves_the_page_of_the_original(serving):
     cluster = serving(Counters("typed", layout={"a": EVERY_ROLE}))
     page = cluster.page("a")
-    with Counters("typed", layout={"a": EVERY_ROLE}) as copy:
-        shutil.copytree(cluster.data("a"), copy.data("a"))
-        copy.start("a")
+    copy = Counters("typed", layout={"a": EVERY_ROLE})
+    cluster.signal("a", signal.SIGSTOP)
+    os.waitid(os.P_PID, cluster.processes["a"].pid, os.WSTOPPED)
+    shutil.copytree(cluster.data("a"), copy.data("a"))
+    with copy:
         assert copy.terminate("a") == 0
     assert os.path.exists(page)
 
