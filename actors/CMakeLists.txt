@@ -46,5 +46,5 @@ synod_headers(synod role/hosting error_handlers.hpp own_process.hpp pinned.hpp s
 synod_headers(synod role/machine command_table.hpp key_groups.hpp machine_attempt.hpp machine_context.hpp machine_storage.hpp
   machine_traits.hpp machine_wrapper.hpp reply.hpp self_raising.hpp snapshot_sink.hpp snapshot_source.hpp state_machine.hpp
   state_preview.hpp)
-synod_headers(synod role/running loop_activity.hpp retry_gate.hpp)
+synod_headers(synod role/running fiber.hpp loop_activity.hpp retry_gate.hpp)
 synod_headers(synod trees tree.hpp tree_builder.hpp tree_nodes.hpp)
