@@ -27,7 +27,29 @@ std::unique_ptr<uint64_t[]> zeroed(size_t words) {
 /// Reads every pointer once, following the schema. Throws if a pointer is invalid.
 void visit(capnp::DynamicStruct::Reader value);
 
+/// Refuses a union member of a later version, which readers would mistake for a known member.
+[[noreturn]] void refuse_kind() {
+  KJ_FAIL_REQUIRE("a member of a union that is not known");
+}
+
+/// With reflection, a long array took longer to validate than to compute.
+void visit(capnp::List<schema::Reply>::Reader replies) {
+  for (auto reply : replies)
+    if (reply.isBulk())
+      reply.getBulk();
+    else if (reply.isArray())
+      visit(reply.getArray());
+    else if (reply.isStatus())
+      reply.getStatus();
+    else if (reply.isError())
+      reply.getError();
+    else if (!reply.isInteger() && !reply.isNil() && !reply.isNoArray())
+      refuse_kind();
+}
+
 void visit(capnp::DynamicList::Reader list) {
+  if (list.getSchema() == capnp::Schema::from<capnp::List<schema::Reply>>())
+    return visit(list.as<capnp::List<schema::Reply>>());
   // A hello lists hundreds of commands. With reflection, they took a third of a short simulated run.
   if (list.getSchema() == capnp::Schema::from<capnp::List<schema::Hello::Command>>()) {
     for (auto command : list.as<capnp::List<schema::Hello::Command>>())
@@ -66,11 +88,6 @@ void visit_field(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field 
     if (value.has(field))
       visit(value.get(field).as<capnp::DynamicList>());
   }
-}
-
-/// Refuses a union member of a later version, which readers would mistake for a known member.
-[[noreturn]] void refuse_kind() {
-  KJ_FAIL_REQUIRE("a member of a union that is not known");
 }
 
 void visit(schema::Operations::Reader operations) {
