@@ -63,9 +63,16 @@ bool basp_link::send_frequent(caf::actor_id to, const caf::mailbox_element& elem
       || lanes_.has_sender(sender.id()))
     return false;
   header frame{basp::message_type::direct_message, 0, 0, element.mid.integer_value(), sender.id(), to};
-  auto choose_buffer = [this](link_lane lane, size_t bytes) -> auto& { return buffer_for(lane, bytes); };
+  auto start = output().size();
+  auto is_control = false;
+  auto choose_buffer = [&](link_lane lane, size_t bytes) -> auto& {
+    is_control = lane == link_lane::control;
+    return buffer_for(lane, bytes);
+  };
   if (!basp_codec::write_frequent(choose_buffer, frame, element.content(), sent_))
     return false;
+  if (is_control && sent_frames_)
+    sent_frames_->shorten(output(), start);
   note_output(!may_wait(element.content()));
   end_if_overfull();
   return true;
@@ -89,8 +96,11 @@ caf::error basp_link::send(const caf::abstract_actor& to, const caf::mailbox_ele
                              + " MiB of unsent messages; Paxos repeats the value directly");
     with_references.emplace(sent_, content.get_as<message<schema::Pvalue>>(1).content(), true);
   }
+  auto start = output().size();
   if (auto problem = write(lane == link_lane::control ? output() : lanes_.buffer(lane), to, envelope, content))
     return problem;
+  if (lane == link_lane::control && sent_frames_)
+    sent_frames_->shorten(output(), start);
   if (is_own && (!is_protocol || (follows_sender && to.node() == node))) // A reply to a third process must not slow down a role.
     lanes_.note_sender(sender->id());
   if (is_own && envelope.mid.is_request() && requests_.size() < max_requests)
@@ -150,11 +160,22 @@ void basp_link::on_heartbeat(bool idle) {
   ++heartbeats_;
   if (!node && !is_new())
     return end("no handshake was received");
-  if (idle && node)
-    broker_.instance.write_heartbeat(&unit_, output());
+  if (node && (!std::exchange(has_announced_differences_, true) || idle)) {
+    header beat{basp::message_type::heartbeat, reads_differences_flag, 0, 0, caf::invalid_actor_id, caf::invalid_actor_id};
+    basp::instance::write(&unit_, output(), beat);
+  }
 }
 
 // -- receiving ------------------------------------------------------------------------
+
+std::optional<size_t> basp_link::read(std::string_view bytes) {
+  if (!has_announced_differences_ || !frame_history::is_difference(bytes))
+    return read_frame(bytes, false);
+  auto expanded = received_frames_.expand(bytes);
+  if (!expanded || (expanded->used_bytes > 0 && read_frame(expanded->frame, true) != expanded->frame.size()))
+    return std::nullopt;
+  return expanded->used_bytes;
+}
 
 std::optional<size_t> basp_link::read_frame(std::string_view bytes, bool is_in_chunk) {
   if (bytes.size() < basp::header_size)
@@ -165,6 +186,8 @@ std::optional<size_t> basp_link::read_frame(std::string_view bytes, bool is_in_c
   auto size = basp::header_size + frame.payload_len;
   if (bytes.size() < size)
     return 0;
+  if (frame.operation == basp::message_type::heartbeat && frame.has(reads_differences_flag) && !sent_frames_)
+    sent_frames_.emplace();
   auto payload = bytes.substr(basp::header_size, frame.payload_len);
   auto is_value = frame.dest_actor == values_receiver;
   auto is_chunk = frame.has(header::named_receiver_flag) && (is_value || frame.dest_actor == background_receiver);
@@ -220,6 +243,8 @@ void basp_link::release_buffers() {
   incomplete_value_.erase().shrink_to_fit();
   incomplete_background_.erase().shrink_to_fit();
   sent_ = received_ = {};
+  sent_frames_.reset();
+  std::exchange(received_frames_, {}); // Assigning would keep the memory of its strings.
 }
 
 } // namespace synod

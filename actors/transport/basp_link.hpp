@@ -1,6 +1,7 @@
 // The frames of one connection with another process.
 #pragma once
 
+#include "synod/actors/transport/frame_history.hpp"
 #include "synod/actors/transport/lane_queues.hpp"
 #include "synod/actors/transport/link_socket.hpp"
 #include "synod/actors/transport/remote_link.hpp"
@@ -27,6 +28,8 @@ public:
   /// A chunk of a lane travels as a frame for a receiver with one of these names, which are part of the protocol.
   static constexpr auto values_receiver = static_cast<caf::actor_id>(caf::atom("values"));
   static constexpr auto background_receiver = static_cast<caf::actor_id>(caf::atom("background"));
+  /// A heartbeat with this flag announces that its sender reads the differences of a `frame_history`. Release 1.1 ignores it.
+  static constexpr uint8_t reads_differences_flag = 0x80;
 
   /// `then` is null for an incoming connection.
   basp_link(link_broker& broker, peer_connection with, int64_t handle, remote_link::when_connected then);
@@ -65,7 +68,7 @@ public:
 private:
   using header = caf::io::basp::header;
 
-  std::optional<size_t> read(std::string_view bytes) override { return read_frame(bytes, false); }
+  std::optional<size_t> read(std::string_view bytes) override;
   size_t queued_bytes() const override { return lanes_.size(); }
   void write_queued_chunk() override;
   void on_heartbeat(bool idle) override;
@@ -89,6 +92,9 @@ private:
   lane_queues lanes_;
   std::string incomplete_value_, incomplete_background_; // received; the start of the lane's next frame
   recent_blocks sent_, received_;
+  std::optional<frame_history> sent_frames_; // once the peer has announced that it reads differences
+  frame_history received_frames_;
+  bool has_announced_differences_ = false;
   absl::flat_hash_map<std::pair<caf::actor_id, uint64_t>, caf::weak_actor_ptr> requests_; // by sender and response id
 };
 
