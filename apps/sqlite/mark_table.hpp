@@ -7,7 +7,8 @@ namespace synod::sqlite {
 
 /// Returns the mark, or an empty string if there is none.
 std::string stored_mark(const connection& in);
-/// Replaces the mark, and creates the table if necessary. Always changes pages. Requires an open transaction.
+/// Replaces the mark, and creates the table if necessary. Requires an open transaction. Always changes pages, but
+/// leaves the rows that both marks have, because most of a large mark consists of unchanged notifications.
 void store_mark(const connection& in, std::string_view mark);
 /// Returns whether the schema has any entry other than that table.
 bool has_user_schema(const connection& in);

@@ -512,7 +512,7 @@ std::vector<snapshot_record> state_snapshot::next_sessions() {
 
 std::vector<snapshot_record> state_snapshot::next_notifications() {
   std::string packed;
-  for (; !notifications_.empty() && packed.size() < snapshot_chunk_bytes; notifications_.pop_front())
+  for (; !notifications_.empty() && packed.size() < notification_record_bytes_; notifications_.pop_front())
     packed += notifications_.front().packed();
   builder<schema::SnapshotNotifications> body{packed.size() + 64};
   body->setPacked(as_data(packed));
@@ -604,6 +604,7 @@ std::string make_mark(const replicated_state& state, const mark_description& of)
     return next == sessions.end() ? std::nullopt : std::optional{*next++};
   };
   state_snapshot source{state, of.origin, state.slot_out, std::make_unique<no_chunks>(), next_session};
+  source.notification_record_bytes_ = record_limit_bytes / 4; // Each header changes with each mark, and so costs a page.
   auto fields = source.head_->initMark();
   fields.setClusterId(of.origin.cluster_id);
   fields.setOlderPoint(of.points.older);

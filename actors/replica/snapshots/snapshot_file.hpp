@@ -162,6 +162,7 @@ private:
   std::unique_ptr<snapshot_source> machine_;
   session_reader next_session_;
   std::deque<notification_log::part> notifications_;
+  size_t notification_record_bytes_ = snapshot_chunk_bytes;
   uint64_t others_digest_; // of the notifications and singletons
   part next_ = part::head;
   bool is_in_chunk_ = false; // the last record announces a further part
