@@ -10,16 +10,33 @@
 #include <cstdarg>
 #include <cstring>
 #include <limits>
+#include <optional>
 
 namespace synod::redis::scripts {
 
 namespace {
 
-/// MPFR rounds correctly, so all its releases agree. The C library gives other results on a CPU with FMA.
+/// Returns the `double` that is nearest to the exact value, or `nullopt` if the error of `precise` leaves that open. About one
+/// result in fifty is open. glibc treats an error above 9 units in the last place as a bug, and this function allows 16.
+std::optional<double> certain_rounding(long double precise) {
+  static_assert(std::numeric_limits<long double>::digits >= 64);
+  auto margin = precise * (16 * std::numeric_limits<long double>::epsilon());
+  auto low = static_cast<double>(precise - margin), high = static_cast<double>(precise + margin);
+  return low == high && std::isnormal(low) ? std::optional{low} : std::nullopt;
+}
+
+/// Returns the correctly rounded result, on which all hosts agree. The C library's `double` functions give other results on a CPU
+/// with FMA. MPFR's `function` always rounds correctly, but takes ten to fifty times as long as the `estimate`.
 template <class Function>
-double rounded_correctly(double first, double second, Function function) {
+double rounded_correctly(double first, double second, long double estimate, Function function) {
   constexpr int precision = std::numeric_limits<double>::digits;
-  charge(price::math_function);
+  constexpr auto price_of_estimate = price::math_function / 16;
+  if (!running->budget.try_deduct(price::math_function - price_of_estimate)) // Only the work that is done leads to pauses.
+    stop(running->budget.limit_error());
+  charge(price_of_estimate);
+  if (auto rounded = certain_rounding(estimate))
+    return *rounded;
+  running->budget.count(price::math_function);
   MPFR_DECL_INIT(left, precision);
   MPFR_DECL_INIT(right, precision);
   mpfr_set_d(left, first, MPFR_RNDN);
@@ -128,16 +145,16 @@ double synod_metered_pow(double base, double exponent) {
     charge(price::call);
     return power;
   }
-  return exponent == 2 ? base * base : rounded_correctly(base, exponent, mpfr_pow);
+  return exponent == 2 ? base * base : rounded_correctly(base, exponent, powl(base, exponent), mpfr_pow);
 }
 
 double synod_metered_atan2(double y, double x) {
-  return rounded_correctly(y, x, mpfr_atan2);
+  return rounded_correctly(y, x, atan2l(y, x), mpfr_atan2);
 }
 
 #define SYNOD_METERED(name)                                                                                                      \
   double synod_metered_##name(double x) {                                                                                        \
-    return rounded_correctly(x, 0, mpfr_##name);                                                                                 \
+    return rounded_correctly(x, 0, name##l(x), mpfr_##name);                                                                     \
   }
 SYNOD_METERED(acos)
 SYNOD_METERED(asin)

@@ -2,6 +2,9 @@
 #include "scripts_fixture.hpp"
 
 #include <doctest/doctest.h>
+#include <mpfr.h>
+
+#include <cmath>
 
 using synod::test::scripts_fixture;
 
@@ -53,6 +56,33 @@ TEST_CASE_FIXTURE(scripts_fixture, "results and work are the same with every com
         == "$6.4730078399237794 1.3498588075760032 2.3025850929940459 -0.85220084976718879");
   CHECK(eval("return 0 / 0 .. ' ' .. -(0 / 0) .. (' %d %x %d'):format(2 ^ 63, -1, 0 / 0) .. ('abc'):sub(2 ^ 64)")
         == "$nan nan -9223372036854775808 ffffffffffffffff -9223372036854775808abc");
+}
+
+TEST_CASE("the functions of math are rounded correctly, also where the result is close to the middle of two numbers") {
+  using function = int (*)(mpfr_ptr, mpfr_srcptr, mpfr_rnd_t);
+  const function power = [](mpfr_ptr to, mpfr_srcptr base, mpfr_rnd_t mode) { return mpfr_pow(to, base, base, mode); };
+  const std::vector<std::pair<std::string, function>> all{{"math.log(x)", mpfr_log},   {"math.log10(x)", mpfr_log10},
+                                                          {"math.exp(x)", mpfr_exp},   {"math.sin(x)", mpfr_sin},
+                                                          {"math.cos(x)", mpfr_cos},   {"math.tan(x)", mpfr_tan},
+                                                          {"math.atan(x)", mpfr_atan}, {"math.sinh(x)", mpfr_sinh},
+                                                          {"math.tanh(x)", mpfr_tanh}, {"x ^ x", power}};
+  constexpr int count = 8000;
+  scripts_fixture scripts;
+  for (auto& [source, exact] : all) {
+    CAPTURE(source);
+    double sum = 0; // of the last bits of all results
+    for (int i = 1; i <= count; ++i) {
+      MPFR_DECL_INIT(number, 53);
+      mpfr_set_d(number, i / 977.0, MPFR_RNDN);
+      exact(number, number, MPFR_RNDN);
+      int exponent = 0;
+      sum += std::fmod(std::abs(std::frexp(mpfr_get_d(number, MPFR_RNDN), &exponent)) * 0x1p53, 65536);
+    }
+    CHECK(scripts.eval("local sum = 0 for i = 1, " + std::to_string(count)
+                       + " do local x = i / 977 sum = sum + math.abs((math.frexp(" + source
+                       + "))) * 2 ^ 53 % 65536 end return sum")
+          == ":" + std::to_string(static_cast<int64_t>(sum)));
+  }
 }
 
 TEST_CASE("a script that was compiled before the version has risen costs as much as on a replica that compiles it afterwards") {
