@@ -1,8 +1,11 @@
 // Estimates the number of distinct elements.
 #pragma once
 
+#include "synod/apps/store/collections/index_set.hpp"
+
 #include <array>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -27,8 +30,12 @@ public:
   static sample sample_of(std::string_view element);
 
   static bool has_header(std::string_view encoded);
-  /// Returns whether the string is dense, and `add` would not change it. Requires `has_header`.
+  /// The next three functions require `has_header`.
+  static bool is_dense(std::string_view encoded);
+  /// Returns whether the string is dense, and `add` would not change it.
   static bool dense_covers(std::string_view encoded, sample added);
+  /// Changes a dense string as `merge`, `add` and `encode` would.
+  static void add_to_dense(std::span<char> encoded, std::span<const sample> added);
 
   /// Returns whether a register has changed.
   bool add(sample added);
@@ -40,9 +47,12 @@ public:
   int64_t estimate() const;
 
 private:
+  void merge_dense(std::string_view encoded);
+  std::array<unsigned, 64> histogram() const;
   bool append_sparse(std::string& to) const;
 
   std::array<uint8_t, register_count> registers_{};
+  index_set<register_count> raised_; // the registers above 0, unless `is_dense_`
   bool is_dense_ = false;
 };
 

@@ -3,6 +3,8 @@
 #include "synod/apps/store/commands/strings.hpp"
 #include "synod/apps/store/commands/table.hpp"
 
+#include <gmp.h>
+
 #include <algorithm>
 #include <bit>
 #include <cstring>
@@ -40,6 +42,25 @@ rank_range bit_range(int64_t first, int64_t last, bool is_in_bits, size_t bytes)
   return {units.first * unit, units.last * unit};
 }
 
+/// Pays for reading these bits, which takes far less time than its price.
+void pay_for_search(const machine& m, size_t bits) {
+  constexpr size_t bytes_per_unit = 16;
+  m.budget().prepay(bits / 8, cost::byte);
+  m.budget().count(bits / 8 / bytes_per_unit);
+}
+
+/// GMP chooses the best instructions of the CPU, but needs aligned words.
+size_t count_ones(std::string_view bytes) {
+  auto of_bytes = [](std::string_view part) {
+    return std::ranges::fold_left(part, size_t{0}, [](size_t sum, unsigned char bits) { return sum + std::popcount(bits); });
+  };
+  auto head = bytes.substr(0, -reinterpret_cast<uintptr_t>(bytes.data()) % sizeof(mp_limb_t));
+  bytes.remove_prefix(head.size());
+  auto words = bytes.size() / sizeof(mp_limb_t);
+  auto of_words = words > 0 ? mpn_popcount(reinterpret_cast<const mp_limb_t*>(bytes.data()), static_cast<mp_size_t>(words)) : 0;
+  return of_bytes(head) + of_words + of_bytes(bytes.substr(words * sizeof(mp_limb_t)));
+}
+
 void bitcount(const machine& m, arguments args, reply result) {
   auto* stored = m.find(args[1], value_type::string);
   if (!stored)
@@ -51,19 +72,33 @@ void bitcount(const machine& m, arguments args, reply result) {
     return result.integer(0);
   auto bytes = stored->value();
   auto [offset, end] = bit_range(first, last, args.size() == 5 && choice(args[4], "bit", "byte"), bytes.size());
-  m.budget().spend((end - offset) / 8, cost::byte);
-  int64_t count = 0;
-  while (offset < end) {
-    uint64_t word = 0;
-    auto is_whole = offset % 8 == 0 && end - offset >= 64;
-    if (is_whole)
-      std::memcpy(&word, bytes.data() + offset / 8, sizeof word);
-    else
-      word = bit_at(bytes, offset);
-    count += std::popcount(word);
-    offset += is_whole ? 64 : 1;
-  }
-  result.integer(count);
+  pay_for_search(m, end - offset);
+  size_t count = 0;
+  for (; offset < end && offset % 8 != 0; ++offset)
+    count += bit_at(bytes, offset);
+  for (; offset < end && end % 8 != 0; --end)
+    count += bit_at(bytes, end - 1);
+  write_count(count + (offset < end ? count_ones(bytes.substr(offset / 8, (end - offset) / 8)) : 0), result);
+}
+
+/// Returns how many bytes at the start equal `Byte`. Unlike `find_first_not_of`, this uses the vector instructions of `memcmp`.
+template <char Byte>
+size_t run_length(std::string_view bytes) {
+  static constexpr auto run = [] {
+    std::array<char, 4096> all{};
+    all.fill(Byte);
+    return all;
+  }();
+  size_t length = 0;
+  auto skip_blocks = [&]<size_t Size> {
+    while (bytes.size() - length >= Size && std::memcmp(bytes.data() + length, run.data(), Size) == 0)
+      length += Size;
+  };
+  skip_blocks.template operator()<run.size()>();
+  skip_blocks.template operator()<128>();
+  skip_blocks.template operator()<8>();
+  skip_blocks.template operator()<1>();
+  return length;
 }
 
 void bitpos(const machine& m, arguments args, reply result) {
@@ -79,14 +114,29 @@ void bitpos(const machine& m, arguments args, reply result) {
   auto is_in_bits = args.size() == 6 && choice(args[5], "bit", "byte"), has_end = args.size() > 4;
   auto bytes = stored->value();
   auto [start, end] = bit_range(first, has_end ? integer_in(args[4]) : -1, is_in_bits, bytes.size());
-  m.budget().spend((end - start) / 8, cost::byte);
-  for (auto offset = start; offset < end; offset += offset % 8 == 0 && bytes[offset / 8] == (wanted ? '\0' : '\xff') ? 8 : 1)
-    if (bit_at(bytes, offset) == (wanted == 1))
+  pay_for_search(m, end - start);
+  for (auto offset = start; offset < end; ++offset) {
+    if (offset % 8 == 0) {
+      auto whole = bytes.substr(offset / 8, (end - offset) / 8);
+      offset += 8 * (wanted == 1 ? run_length<'\0'>(whole) : run_length<'\xff'>(whole));
+    }
+    if (offset < end && bit_at(bytes, offset) == (wanted == 1))
       return write_count(offset, result);
+  }
   if (wanted == 0 && !has_end && start < end) // Zeros follow the string.
     write_count(end, result);
   else
     result.integer(-1);
+}
+
+/// Works on blocks of a fixed size, for which the compiler uses vector instructions.
+void combine(char* into, std::string_view operand, auto operation) {
+  std::array<char, 64> block{};
+  for (; operand.size() >= block.size(); operand.remove_prefix(block.size())) {
+    std::transform(into, into + block.size(), operand.begin(), block.begin(), operation);
+    into = std::ranges::copy(block, into).out;
+  }
+  std::transform(operand.begin(), operand.end(), into, into, operation);
 }
 
 void bitop(machine& m, arguments args, reply result) {
@@ -99,21 +149,23 @@ void bitop(machine& m, arguments args, reply result) {
   for (auto key : args.subspan(3))
     size = std::max(size, string_at(m, key).size());
   m.budget().spend((args.size() - 2) * size, cost::byte);
-  std::string combined(size, is_and || is_not ? '\xff' : '\0');
-  for (auto key : args.subspan(3)) {
+  auto made = entry::make(args[2], size, 0);
+  const std::span combined{made->resize(size), size};
+  auto first = is_not ? "" : string_at(m, args[3]);
+  std::fill(std::ranges::copy(first, combined.begin()).out, combined.end(), is_not ? '\xff' : '\0');
+  for (auto key : args.subspan(is_not ? 3 : 4)) {
     auto operand = string_at(m, key);
-    auto combine = [&](auto operation) {
-      return std::transform(operand.begin(), operand.end(), combined.begin(), combined.begin(), operation);
-    };
-    if (is_and)
-      std::fill(combine(std::bit_and<char>{}), combined.end(), '\0');
-    else if (is_or)
-      combine(std::bit_or<char>{});
-    else
-      combine(std::bit_xor<char>{});
+    if (is_and) {
+      combine(combined.data(), operand, std::bit_and{});
+      std::ranges::fill(combined.subspan(operand.size()), '\0');
+    } else if (is_or) {
+      combine(combined.data(), operand, std::bit_or{});
+    } else {
+      combine(combined.data(), operand, std::bit_xor{});
+    }
   }
   if (size > 0) {
-    m.data().put(args[2], combined, 0);
+    m.data().put(std::move(made));
     m.notify(change_class::string, "set", args[2]);
   } else if (m.data().erase(args[2])) {
     m.notify(change_class::generic, "del", args[2]);

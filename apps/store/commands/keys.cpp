@@ -40,22 +40,20 @@ bool refuses_longer_name(const machine& m, arguments args, reply result) {
 }
 
 /// Gives a key of a database the value and the deadline of an entry, and reports the changes. An empty `removal_action` keeps
-/// that entry. A collection is not copied, because trees share their nodes.
+/// that entry. Both entries share a tree or a large string.
 void transfer(machine& m, const entry& source, size_t database, std::string_view key, std::string_view removal_action,
               std::string_view action) {
-  m.budget().spend(2 * source.value().size(), cost::byte);
-  auto copied = source.copy(source.value().size(), false);
-  auto expires = source.expires();
+  m.budget().prepay(2 * source.value().size(), cost::byte);
+  m.budget().count(source.copied_bytes() * cost::byte);
+  auto copied = source.copy(key, source.expires());
   if (!removal_action.empty()) {
+    const std::string old_key{source.key()};
     m.data().count_renamed(source);
-    m.data().erase(copied->key());
-    m.notify(change_class::generic, removal_action, copied->key());
+    m.data().erase(old_key);
+    m.notify(change_class::generic, removal_action, old_key);
   }
   m.select(database);
-  if (copied->is_string())
-    m.data().put(key, copied->value(), expires);
-  else
-    m.data().put(key, copied->type(), std::move(copied->items()), expires);
+  m.data().put(std::move(copied));
   m.notify(change_class::generic, action, key);
 }
 
@@ -131,13 +129,20 @@ void dbsize(const machine& m, arguments, reply result) {
   write_count(m.data().size(), result);
 }
 
+/// Returns the first shard in [first, last) that has an entry, or `last`. Pays as if each shard before it was visited.
+size_t skip_empty_shards(const machine& m, size_t first, size_t last) {
+  auto found = std::min(m.data().next_occupied(first), last);
+  auto affordable = std::min<uint64_t>(found - first, m.budget().left() / cost::empty_shard);
+  m.budget().prepay(affordable, cost::empty_shard);
+  m.budget().prepay(found - first - affordable, cost::empty_shard);
+  return found;
+}
+
 /// Returns the live entries of a shard, in the order of their keys.
-std::vector<const entry*> live_entries(const machine& m, const shard& all) {
+store::entry_list live_entries(const machine& m, const shard& all) {
   m.budget().spend(cost::empty_shard + all.size() * cost::argument, 1);
-  if (all.empty())
-    return {};
   auto live = store::sorted(all);
-  std::erase_if(live, [&](auto* stored) { return m.data().expired(*stored); });
+  live.erase(std::remove_if(live.begin(), live.end(), [&](auto* stored) { return m.data().expired(*stored); }), live.end());
   return live;
 }
 
@@ -145,12 +150,15 @@ std::vector<const entry*> live_entries(const machine& m, const shard& all) {
 size_t find_keys(const machine& m, size_t cursor, const scan_options& options, std::vector<std::string_view>& found) {
   pattern_search search{m, options.pattern};
   auto& data = m.data();
-  for (size_t visited = 0; cursor < shard_count && visited < options.count; visited += data.at(cursor++).size())
+  for (size_t visited = 0; cursor < shard_count && visited < options.count; visited += data.at(cursor++).size()) {
+    if (cursor = skip_empty_shards(m, cursor, shard_count); cursor == shard_count)
+      break;
     for (auto* stored : live_entries(m, data.at(cursor)))
       if ((!options.type || is(*options.type, name_of(stored->type()))) && search.finds(stored->key())) {
         m.budget().hold(cost::listed_element_bytes);
         found.push_back(stored->key());
       }
+  }
   return cursor;
 }
 
@@ -178,9 +186,10 @@ void scan(const machine& m, arguments args, reply result) {
 void randomkey(const machine& m, arguments, reply result) {
   auto& data = m.data();
   auto begin = m.random_below(shard_count);
-  for (size_t i = 0; i < shard_count; ++i)
-    if (auto live = live_entries(m, data.at((begin + i) % shard_count)); !live.empty())
-      return result.bulk(live[m.random_below(live.size())]->key());
+  for (auto [first, last] : {std::pair{begin, shard_count}, std::pair{size_t{0}, begin}})
+    for (auto i = skip_empty_shards(m, first, last); i < last; i = skip_empty_shards(m, i + 1, last))
+      if (auto live = live_entries(m, data.at(i)); !live.empty())
+        return result.bulk(live[m.random_below(live.size())]->key());
   result.nil();
 }
 
@@ -190,8 +199,10 @@ void flush(machine& m, arguments args, reply result) {
   if (args.size() > 2 || (args.size() == 2 && !is(args[1], "async") && !is(args[1], "sync")))
     return result.error(errors::syntax);
   auto indexes = IsForAll ? m.used_databases() : std::vector{m.selected()};
-  for (auto index : indexes)
-    m.budget().spend(m.database(index).size() > 0 ? shard_count : 0, cost::step);
+  for (auto index : indexes) {
+    m.budget().prepay(m.database(index).size() > 0 ? shard_count : 0, cost::step);
+    m.budget().count(m.database(index).clears_in_place() ? m.database(index).size() * cost::argument : shard_count * cost::step);
+  }
   m.budget().spend(indexes.size() * m.receipts().size(), 4 * cost::step);
   size_t keys = 0;
   for (auto index : indexes) {
@@ -324,8 +335,10 @@ bool delete_key(machine& m, std::string_view key) {
 }
 
 void change_expiry(machine& m, const entry& stored, int64_t expires) {
-  if (stored.may_expire() != (expires != 0)) // The entry changes its layout.
-    m.budget().spend(stored.value().size(), cost::byte);
+  if (stored.may_expire() != (expires != 0)) { // A narrow entry changes its layout.
+    m.budget().prepay(stored.value().size(), cost::byte);
+    m.budget().count(stored.copied_bytes() * cost::byte);
+  }
   std::string key{stored.key()};
   m.data().set_expiry(key, expires);
   m.notify(change_class::generic, expires != 0 ? "expire" : "persist", key);

@@ -232,12 +232,18 @@ void msetnx(machine& m, arguments args, reply result) {
 
 // -- changing in place --------------------------------------------------------
 
+/// Like `store::grow`. The command that has shared the string has paid for the copy.
+std::span<char> grow_stored(machine& m, const entry& stored, std::string_view key, size_t first, size_t last) {
+  m.budget().count(stored.shares_value() ? stored.value().size() * cost::byte : 0);
+  return m.data().grow(key, first, last);
+}
+
 void append(machine& m, arguments args, reply result) {
   auto* stored = find_string(m, args[1]);
   auto before = stored ? stored->value().size() : 0;
   m.check_value_size(before + args[2].size());
   if (stored)
-    std::copy(args[2].begin(), args[2].end(), m.data().grow(args[1], before, before + args[2].size()).data() + before);
+    std::copy(args[2].begin(), args[2].end(), grow_stored(m, *stored, args[1], before, before + args[2].size()).data() + before);
   else
     m.data().put(args[1], args[2], 0);
   m.notify(change_class::string, "append", args[1]);
@@ -309,8 +315,9 @@ std::span<char> grow_string(machine& m, std::string_view key, size_t first, size
   auto before = stored ? stored->value().size() : 0;
   m.check_value_size(last);
   m.budget().spend(last - std::min(last, before), cost::byte);
-  if (!stored)
-    m.data().put(key, "", 0);
+  if (stored)
+    return grow_stored(m, *stored, key, first, last);
+  m.data().put(key, "", 0);
   return m.data().grow(key, first, last);
 }
 

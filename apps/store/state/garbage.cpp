@@ -31,7 +31,7 @@ size_t garbage::free_some(size_t count) {
   }
   for (auto& [all, next] : shards_)
     for (; count > 0 && next < shard_count && all.use_count() == 1; ++next) {
-      auto emptied = std::move((*all)[next]);
+      auto emptied = std::move(all->tables[next]);
       for (auto& stored : emptied) // Safe, because the table is destroyed without another lookup.
         count -= std::min(count, free_entry(std::move(const_cast<entry_ptr&>(stored))));
     }

@@ -1,6 +1,7 @@
 // The hash tables that hold the entries of a database.
 #pragma once
 
+#include "synod/apps/store/collections/index_set.hpp"
 #include "synod/apps/store/state/entry.hpp"
 #include "synod/messages/hash_key.hpp"
 
@@ -60,6 +61,14 @@ struct same_key {
 /// Shards are small, so rehashing one causes no long pause. The order of entries differs between hosts and between runs.
 using shard = absl::flat_hash_set<entry_ptr, key_hash, same_key>;
 constexpr size_t shard_count = 16384;
-using shards = std::array<shard, shard_count>;
+
+/// The tables of a database, with an index that lets a command skip the empty ones.
+struct shards {
+  /// Call it after inserting into a table, or removing from it.
+  void update(size_t index) { occupied.set(index, !tables[index].empty()); }
+
+  std::array<shard, shard_count> tables;
+  index_set<shard_count> occupied;
+};
 
 } // namespace synod::redis

@@ -109,7 +109,7 @@ public:
   bool has_shards() const { return shards_ != nullptr; }
   /// Calls `use` with the unchanged entries of the next shard, in the order of their keys.
   void take_shard(auto use) {
-    if (auto& next = (*shards_)[next_shard_]; !next.empty())
+    if (auto& next = shards_->tables[next_shard_]; !next.empty())
       for (auto* stored : store::sorted(next))
         if (stored->version() <= last_version_)
           use(*stored);
@@ -144,7 +144,7 @@ private:
     if (!shards_ || shard_index < next_shard_ || stored.version() > last_version_)
       return;
     mark_rare<"store: a collection changes before a snapshot has written it">(!stored.is_string());
-    budget_->count(stored.value().size() * cost::byte);
+    budget_->count(stored.value().size() * cost::byte); // The change or the copy takes that long.
     save(stored);
   }
 

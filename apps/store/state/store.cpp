@@ -62,7 +62,7 @@ bool same_key::operator()(const entry_ptr& stored, const expiring_key& wanted) c
 
 std::shared_ptr<shards> store::make_shards() const {
   auto made = std::make_shared<shards>();
-  for (auto& table : *made)
+  for (auto& table : made->tables)
     table = shard{0, key_hash{&secret_}};
   return made;
 }
@@ -88,8 +88,8 @@ store::location store::look_up(std::string_view key) const {
     static_cast<void>(at(shard_of(hashes[i])).find(prefetch_key{hashes[i]}));
 }
 
-std::vector<const entry*> store::sorted(const shard& unsorted) {
-  std::vector<const entry*> all;
+store::entry_list store::sorted(const shard& unsorted) {
+  entry_list all;
   all.reserve(unsorted.size());
   for (auto& stored : unsorted)
     all.push_back(stored.get());
@@ -163,17 +163,32 @@ void store::move_deadline(std::string_view key, int64_t from, int64_t to) {
     deadlines_.add({to, hash}, garbage_.trees);
 }
 
-/// Prepares an entry for a value of `value_bytes` and sets its deadline. Keeps as much of the old value as fits. If the entry
-/// must be reallocated, it gets space for a value of `capacity` bytes.
-entry& store::fit(const location& where, size_t value_bytes, size_t capacity, int64_t expires) {
+/// Prepares a string for a change to `value_bytes`, and sets its deadline. If the entry must be reallocated, it gets space for a
+/// value of `capacity` bytes, and optionally as much of the old value as fits.
+entry& store::fit(const location& where, size_t value_bytes, size_t capacity, int64_t expires, bool keeps_value) {
   auto& stored = where.stored();
-  auto size = stored->size_with(value_bytes);
   move_deadline(stored->key(), stored->expires(), expires);
-  if (auto held = stored->held_bytes(); size > held || held > max_held(size) || !stored->has_fields_for(value_bytes, expires))
-    stored = stored->copy(capacity, expires);
-  else if (expires != 0)
+  auto space = stored->value_capacity();
+  if (value_bytes <= space && stored->size_with(space) <= max_held(stored->size_with(value_bytes))
+      && stored->has_fields_for(expires) && !stored->shares_value()) {
     stored->expires(expires);
-  return *stored;
+    return *stored;
+  }
+  mark_rare<"store: changes a string that a copy shares">(stored->shares_value());
+  auto made = entry::make(stored->key(), capacity, expires);
+  auto kept = stored->value().substr(0, keeps_value ? capacity : 0);
+  kept.copy(made->resize(kept.size()), kept.size());
+  made->version(stored->version());
+  return *(stored = std::move(made));
+}
+
+void store::move_expiry(const location& where, int64_t expires) {
+  auto& stored = where.stored();
+  move_deadline(stored->key(), stored->expires(), expires);
+  if (stored->has_fields_for(expires))
+    stored->expires(expires);
+  else
+    stored = stored->copy(stored->key(), expires);
 }
 
 std::span<char> store::grow(std::string_view key, size_t first, size_t last) {
@@ -210,7 +225,7 @@ void store::put(std::string_view key, std::string_view value, int64_t expires) {
   }
   before_change(where);
   bytes_ += value.size() - where.stored()->value().size();
-  auto& stored = fit(where, value.size(), value.size(), expires);
+  auto& stored = fit(where, value.size(), value.size(), expires, false);
   value.copy(stored.resize(value.size()), value.size());
   stored.version(++version_);
 }
@@ -219,6 +234,11 @@ entry& store::put(std::string_view key, value_type type, tree items, int64_t exp
   auto added = entry::make(key, type, expires);
   added->items() = std::move(items);
   return place(look_up(key), std::move(added));
+}
+
+void store::put(entry_ptr added) {
+  auto where = look_up(added->key());
+  place(where, std::move(added));
 }
 
 /// Inserts a new entry, or replaces the entry with the same key. The entry gets a new version.
@@ -245,7 +265,8 @@ entry& store::place(location where, entry_ptr added) {
     if (undo_.is_open())
       undo_.add(undo_log::key_added{std::string{placed.key()}}, placed.key().size());
     prefetch_if_full(at(where.shard_index));
-    (*shards_)[where.shard_index].insert(std::move(added));
+    shards_->tables[where.shard_index].insert(std::move(added));
+    shards_->update(where.shard_index);
     ++size_;
   }
   if (listener_)
@@ -272,8 +293,8 @@ void store::set_expiry(std::string_view key, int64_t expires) {
   } else {
     change(*where.stored());
   }
-  auto bytes = (*where.position)->value().size();
-  fit(where, bytes, bytes, expires).version(++version_);
+  move_expiry(where, expires);
+  where.stored()->version(++version_);
 }
 
 /// Only the removal of a live key counts as a change. To find out whether a shard has one, this function visits its expired keys.
@@ -284,7 +305,7 @@ void store::clear() {
     return;
   auto expired_count = deadlines_.count_until(now_);
   auto visits = expired_count > 0 && expired_count <= max_visited;
-  for (size_t i = 0; i < shard_count; ++i)
+  for (auto i = next_occupied(0); i < shard_count; i = next_occupied(i + 1))
     for (auto& stored : at(i)) {
       auto is_live = !visits || !expired(*stored);
       removals_[i] = std::max(removals_[i], (is_live ? version : stored->version()) | absent_bit);
@@ -292,6 +313,8 @@ void store::clear() {
         break;
     }
   mark_rare<"store: is flushed during a snapshot">(watcher_ != nullptr);
+  if (clears_in_place())
+    return clear_in_place();
   undo_log::cleared all{std::exchange(shards_, make_shards()), std::exchange(deadlines_, {}), std::exchange(size_, 0),
                         std::exchange(bytes_, 0)};
   constexpr size_t empty_shard_bytes = 40;
@@ -301,9 +324,25 @@ void store::clear() {
     garbage_.add(std::move(all));
 }
 
+/// With few keys, new tables would take far longer than freeing the keys.
+void store::clear_in_place() {
+  std::deque<entry_ptr> removed;
+  for (auto i = next_occupied(0); i < shard_count; i = next_occupied(i + 1)) {
+    for (auto& stored : std::exchange(shards_->tables[i], shard{0, key_hash{&secret_}}))
+      removed.push_back(
+        std::move(const_cast<entry_ptr&>(stored))); // Safe, because the table is destroyed without another lookup.
+    shards_->update(i);
+  }
+  garbage_.add(std::move(removed));
+  deadlines_.clear(garbage_.trees);
+  deadlines_ = {};
+  size_ = bytes_ = 0;
+}
+
 void store::remove(const location& where) {
   before_change(where);
-  auto removed = std::move((*shards_)[where.shard_index].extract(where.position).value());
+  auto removed = std::move(shards_->tables[where.shard_index].extract(where.position).value());
+  shards_->update(where.shard_index);
   auto version = expired(*removed) ? removed->version() : ++version_;
   auto& removal = removals_[where.shard_index];
   removal = std::max(removal, version | absent_bit);
@@ -348,6 +387,7 @@ void store::commit(work_budget& budget) {
 
 void store::roll_back(work_budget& budget) {
   mark_rare<"store: undoes changes during a snapshot">(watcher_ && !undo_.empty());
+  derived_numbers_.clear(); // A changed string keeps its new version.
   auto* silenced = std::exchange(listener_, nullptr);
   for (undo_.close(); !undo_.empty(); budget.pause_if_due()) {
     budget.count(2 * cost::search + undo(undo_.last()));
@@ -391,6 +431,7 @@ void store::check_invariants() const {
   for (size_t i = 0; i < shard_count; ++i) {
     if (at(i).empty())
       continue;
+    check_invariant(next_occupied(i) == i, "store", "a scan would skip shard {}", i);
     for (auto& stored : at(i)) {
       ++keys;
       expiring_keys += stored->may_expire();

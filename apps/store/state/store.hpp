@@ -5,6 +5,9 @@
 #include "synod/apps/store/state/undo_log.hpp"
 #include "synod/apps/store/state/work_budget.hpp"
 
+#include <absl/container/flat_hash_map.h>
+#include <absl/container/inlined_vector.h>
+
 #include <array>
 #include <cstdint>
 #include <optional>
@@ -68,11 +71,24 @@ public:
   /// Returns the entry, or null if the key is absent or expired. The pointer is valid until the store changes.
   const entry* find(std::string_view key) const;
 
+  /// Returns `compute()`, which must depend only on the entry's value. Remembers the latest results until their entries change.
+  int64_t derived_number(const entry& stored, auto compute) const {
+    constexpr size_t max_remembered = 16384;
+    if (auto known = derived_numbers_.find(stored.version()); known != derived_numbers_.end())
+      return known->second;
+    auto computed = compute();
+    if (derived_numbers_.size() >= max_remembered)
+      derived_numbers_.clear();
+    return derived_numbers_[stored.version()] = computed;
+  }
+
   // -- changing. A deadline of 0 means none.
 
   void put(std::string_view key, std::string_view value, int64_t expires);
   /// Sets the key to a collection. An empty collection must be filled or erased before the command ends.
   entry& put(std::string_view key, value_type type, tree items, int64_t expires);
+  /// Inserts an entry, or replaces the one with its key.
+  void put(entry_ptr added);
   /// Pads an existing string with zeros to at least `last` bytes. Returns the value, whose bytes in [first, last) may be changed.
   std::span<char> grow(std::string_view key, size_t first, size_t last);
   /// Returns an existing collection for changing in place. Report the change of its size with `count_resized`.
@@ -85,6 +101,8 @@ public:
   void set_expiry(std::string_view key, int64_t expires);
   /// Removes all keys. If many keys have expired, some absent keys may get a new `version`.
   void clear();
+  /// Returns whether the time of `clear` depends on the number of keys, instead of that of the shards.
+  bool clears_in_place() const { return size_ == 0 || (size_ <= shard_count / 16 && !undo_.is_open() && !watcher_); }
 
   /// Returns the deleted data that is not freed.
   garbage& removed() { return garbage_; }
@@ -133,11 +151,14 @@ public:
   uint64_t last_version() const { return version_; }
 
   bool expired(const entry& stored) const { return stored.may_expire() && stored.expires() <= now_; }
-  const shard& at(size_t index) const { return (*shards_)[index]; }
+  const shard& at(size_t index) const { return shards_->tables[index]; }
+  /// Returns the index of the first shard from `index` on that has an entry, or `shard_count`.
+  size_t next_occupied(size_t index) const { return shards_->occupied.next(index); }
   /// Returns the present shards, which then survive `clear`.
   std::shared_ptr<const shards> share() const { return shards_; }
+  using entry_list = absl::InlinedVector<const entry*, 16>;
   /// Returns a shard's entries sorted by key, so the order is the same on every host. Valid until the store changes.
-  static std::vector<const entry*> sorted(const shard& unsorted);
+  static entry_list sorted(const shard& unsorted);
 
   void restore_removal(size_t shard_index, uint64_t version) { removals_[shard_index] = version; }
   void restore_last_version(uint64_t version) { version_ = version; }
@@ -161,6 +182,7 @@ private:
   location look_up(std::string_view key) const;
   bool is_stored(const location& where) const { return where.position != at(where.shard_index).end(); }
   void remove(const location& where);
+  void clear_in_place();
   void before_change(const location& where) {
     if (watcher_)
       watcher_->before_change(where.shard_index, **where.position);
@@ -168,7 +190,8 @@ private:
   void save_string(const entry& stored, size_t first, size_t last);
   size_t undo(undo_log::change& made);
   entry& place(location where, entry_ptr added);
-  entry& fit(const location& where, size_t value_bytes, size_t capacity, int64_t expires);
+  entry& fit(const location& where, size_t value_bytes, size_t capacity, int64_t expires, bool keeps_value = true);
+  void move_expiry(const location& where, int64_t expires);
   void move_deadline(std::string_view key, int64_t from, int64_t to);
 
   const hash_key secret_;
@@ -184,6 +207,7 @@ private:
   watcher* watcher_ = nullptr;
   listener* listener_ = nullptr;
   mutable lookup_counts lookups_;
+  mutable absl::flat_hash_map<uint64_t, int64_t> derived_numbers_; // by version, which no two entries share
   uint64_t expired_keys_ = 0;
 };
 

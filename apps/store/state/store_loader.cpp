@@ -20,13 +20,14 @@ void store_loader::finish() {
 }
 
 void store_loader::insert_pending() {
-  auto& table = (*target_.shards_)[shard_index_];
+  auto& table = target_.shards_->tables[shard_index_];
   auto size = table.size() + pending_.size();
   table.reserve(size);
   for (auto& next : pending_)
     table.lazy_emplace(hashed_key{next.first, next.second->key()},
                        [&](const auto& construct) { construct(std::move(next.second)); });
   pending_.clear();
+  target_.shards_->update(shard_index_);
   if (table.size() != size)
     refuse("the snapshot has a key twice");
 }
