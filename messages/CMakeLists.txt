@@ -29,7 +29,7 @@ set_source_files_properties(versions.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON C
 
 synod_sources(synod_messages precompiled.cpp ${generated} *.cpp)
 synod_headers(synod_messages . ballot.hpp batch.hpp caf_spawn.hpp caf_version.hpp configuration.hpp cpp_standard.hpp facts.hpp hash_key.hpp
-  interruption.hpp message.hpp operations.hpp position.hpp reserved_commands.hpp roles.hpp status.hpp varint.hpp versions.hpp)
+  interruption.hpp message.hpp operations.hpp packed_reply.hpp position.hpp reserved_commands.hpp roles.hpp status.hpp varint.hpp versions.hpp)
 target_sources(synod_messages PUBLIC FILE_SET api TYPE HEADERS BASE_DIRS ${generated_root} FILES ${generated_headers})
 
 # Every source that includes Cap'n Proto needs this correction, also the generated sources of a program's own schemas.

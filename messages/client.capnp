@@ -16,6 +16,7 @@ struct Operations {
     commands @1;             # earlier commands of the session, which continues with these
     session @2;              # also the request that opened the session
   }
+  takesPacked @3 :Bool;      # the client can read replies of the shape `packed`
 }
 
 struct Open {
@@ -116,6 +117,7 @@ struct Reply {
     bigNumber @7;            # `bulk` is an integer of any size, or `integer` has the bits of a UInt64
     verbatim @8;             # `bulk` is a format of three letters, a colon and a text
     encoded @9;              # `bulk` is a typed result that is too large for arrays; only the library can decode it
+    packed @10;              # `bulk` has nested arrays (packed_reply.hpp); from rules 3 on, and only with `takesPacked`
   }
   errorKind @8 :ErrorKind;   # for `error`; the text proves nothing, because a state machine can return any text
   enum ErrorKind {

@@ -65,7 +65,8 @@ client::client(caf::actor_config& config, environment_ptr environment, options o
               .max_in_flight = opts.session.max_in_flight,
               .seed = environment_->random(),
               .has_independent_reads = true,
-              .has_write_window = true},
+              .has_write_window = true,
+              .takes_packed = opts.session.takes_packed},
              events_},
     replicas_{opts.local_node},
     replica_timeout_{opts.session.replica_timeout} {}

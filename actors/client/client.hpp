@@ -62,6 +62,7 @@ public:
     size_t outstanding_limit_bytes = 16u << 20;                 ///< at most `waiting-limit` of [replica]
     size_t max_in_flight = 128;                                 ///< operations; a single request may exceed this
     std::chrono::seconds max_busy_time{60};                     ///< how long to wait for a replica that reports that it is busy
+    bool takes_packed = false;                                  ///< typed results may have the shape `packed`
   };
   struct options {
     node_id local_node = 0; ///< the replica on this node is preferred; 0 means no preference

@@ -51,7 +51,7 @@ std::optional<message<schema::Request>> client_session::next_request(time_point 
   auto capacity = limit - std::min(limit, in_flight());
   if (unsent_.empty() || (in_flight() > 0 && unsent_.front().count > capacity))
     return std::nullopt;
-  auto request = unsent_.take_request(session_, next_cid_, capacity);
+  auto request = unsent_.take_request(session_, next_cid_, capacity, options_.takes_packed);
   next_cid_ += request->getCommands().getOperations().getCount();
   sent_.push_back({next_cid_, request});
   next_sent_ = sent_.size();
@@ -194,7 +194,7 @@ std::optional<message<schema::Query>> client_session::next_query(time_point now)
     return std::nullopt;
   auto before = unsent_reads_.size();
   auto stream_of = [this](size_t i) { return static_cast<uint32_t>(read_submissions_[i].origin.connection); };
-  auto request = unsent_reads_.take_query(next_query_, stream_of);
+  auto request = unsent_reads_.take_query(next_query_, stream_of, options_.takes_packed);
   auto count = static_cast<ptrdiff_t>(before - unsent_reads_.size());
   std::vector<submission> submissions;
   if (unsent_reads_.empty()) {

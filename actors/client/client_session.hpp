@@ -77,6 +77,7 @@ public:
     /// Each `read` has one operation and needs no order, so the late answer of an earlier replica is valid.
     bool has_independent_reads = false;
     bool has_write_window = false; ///< a `write_window` may lower `max_in_flight`
+    bool takes_packed = false;     ///< the recipient can read packed replies
   };
 
   /// The session reports ignored replies and delayed requests to `events`, its owner's reporter.

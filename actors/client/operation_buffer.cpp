@@ -90,18 +90,21 @@ void operation_buffer::take(const part& prefix) {
   taken_ = {};
 }
 
-message<schema::Request> operation_buffer::take_request(uint64_t session, uint64_t first_cid, size_t max_count) {
+message<schema::Request> operation_buffer::take_request(uint64_t session, uint64_t first_cid, size_t max_count,
+                                                        bool takes_packed) {
   auto part = next_message(max_count);
   builder<schema::Request> built{message_bytes + part.size.bytes};
   auto commands = built->initCommands();
   commands.setSession(session);
   commands.setFirstCid(first_cid);
   packed_.write(commands.initOperations(), part.size, taken_);
+  commands.getOperations().setTakesPacked(takes_packed);
   take(part);
   return built.finish();
 }
 
-message<schema::Query> operation_buffer::take_query(uint64_t number, const std::function<uint32_t(size_t)>& stream_of) {
+message<schema::Query> operation_buffer::take_query(uint64_t number, const std::function<uint32_t(size_t)>& stream_of,
+                                                    bool takes_packed) {
   auto part = next_message(full_count);
   builder<schema::Query> built{message_bytes + part.size.bytes + sizeof(uint32_t) * part.size.count};
   built->setNumber(number);
@@ -112,6 +115,7 @@ message<schema::Query> operation_buffer::take_query(uint64_t number, const std::
         streams.set(next, stream_of(submission));
   }
   packed_.write(built->initOperations(), part.size, taken_);
+  built->getOperations().setTakesPacked(takes_packed);
   take(part);
   return built.finish();
 }

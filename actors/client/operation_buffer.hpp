@@ -53,9 +53,11 @@ public:
 
   /// Removes the oldest submissions and returns them as a message. Includes at least one submission, and further ones up to
   /// `max_count` operations. Requires `!empty()`.
-  message<schema::Request> take_request(uint64_t session, uint64_t first_cid, size_t max_count = full_count);
+  message<schema::Request> take_request(uint64_t session, uint64_t first_cid, size_t max_count = full_count,
+                                        bool takes_packed = false);
   /// `stream_of`, if set, returns the stream (client.capnp) of the submission with this index, counted from the oldest.
-  message<schema::Query> take_query(uint64_t number, const std::function<uint32_t(size_t)>& stream_of = {});
+  message<schema::Query> take_query(uint64_t number, const std::function<uint32_t(size_t)>& stream_of = {},
+                                    bool takes_packed = false);
 
 private:
   /// The leading submissions that form one message.

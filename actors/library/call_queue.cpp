@@ -17,9 +17,10 @@ constexpr size_t word_overhead_bytes = 32; // Also keeps the words of a call bel
 constexpr size_t max_spare_calls = 4096;   // The memory for more calls is freed after a burst.
 
 client::options options_of_client(const cluster& config, node_id local_node) {
-  return {
-    local_node,
-    {.replica_timeout = config.times().client_patience(), .lifetime = config.options_of("replica").duration("session-lifetime")}};
+  return {local_node,
+          {.replica_timeout = config.times().client_patience(),
+           .lifetime = config.options_of("replica").duration("session-lifetime"),
+           .takes_packed = true}};
 }
 
 } // namespace

@@ -2,6 +2,7 @@
 
 #include "synod/actors/library/command_encoding.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
+#include "synod/messages/packed_reply.hpp"
 #include "synod/messages/varint.hpp"
 
 #include <cxxabi.h>
@@ -181,8 +182,7 @@ double parse_double(std::string_view text) {
 }
 
 std::string double_text(double value) {
-  std::array<char, 32> text{};
-  return value == value ? std::string{text.data(), std::to_chars(text.begin(), text.end(), value).ptr} : "nan";
+  return packed_reply::real_text(value);
 }
 
 std::string type_name(const std::type_info& type) {

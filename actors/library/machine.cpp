@@ -151,14 +151,17 @@ public:
       operation_ = {at.attempt->number(), last_, writes_, uncommitted_.size()};
     // A read in a transaction needs a seed of its own, or it would reveal the random numbers of the previous write.
     writes_ += !entry.is_read || at.rules >= hash_key::first_rules_for_random;
+    if (entry.is_read && !result.wanted())
+      return; // A slow query then delays only the replica of its client.
     applying_ = &at;
     emitted_.clear();
     const redo_log::circumstances given{at.now, last_, at.version, writes_, at.rules, at.secret};
     auto current = step_of(given, *this);
+    current.memory_bytes = at.memory_bytes;
     std::optional<read_in_transaction> of_read;
     if (may_lose_writes_ && at.attempt)
       current.attempt = entry.is_read ? &of_read.emplace(*at.attempt) : at.attempt;
-    auto has_succeeded = perform(entry, command, at.version, at.rules, &current, result);
+    auto has_succeeded = perform(entry, command, at, &current, result);
     if (!may_lose_writes_ || entry.is_read)
       return;
     if (has_succeeded)
@@ -173,14 +176,14 @@ public:
     if (at.attempt && at.attempt->should_stop())
       return;
     if (!functions_.enclose)
-      return void(perform(entry, command, at.version, at.rules, nullptr, result));
+      return void(perform(entry, command, at, nullptr, result));
     // Only `enclose` sees this step, and must not emit.
     auto current =
       step_of({at.now + at.idle_ms, {at.slot}, at.version, at.query_seed, at.rules, at.secret}, const_cast<adapter&>(*this));
     std::swap(current.secret.low, current.secret.high); // A query could otherwise repeat the numbers of a write.
     current.attempt = at.attempt;
     current.memory_bytes = at.memory_bytes;
-    perform(entry, command, at.version, at.rules, &current, result);
+    perform(entry, command, at, &current, result);
   }
 
   std::string open(const std::filesystem::path& directory) override {
@@ -298,8 +301,8 @@ private:
   const command_entry& entry_of(arguments command) const { return *table_.find(command[0])->entry; }
 
   /// Returns false if the command is refused.
-  bool perform(const command_entry& entry, arguments command, uint16_t version, uint16_t rules, step* at, reply result) const
-    try {
+  bool perform(const command_entry& entry, arguments command, const context& given, step* at, reply result) const try {
+    auto version = given.version, rules = given.rules;
     if (command.size() > described_->arity_in(version, entry)) {
       auto advice = rules < 2 ? "; a new field needs a raised version"
                               : fmt::format("; expected at most {}, and a list counts as one; a new field needs a raised version",
@@ -308,7 +311,11 @@ private:
       return false;
     }
     auto run = [&] { return entry.perform(state_.get(), command, at, {&described_->appended_, version}); };
-    write_reply(functions_.enclose ? enclosed(*at, !entry.is_read, run) : run(), result, rules);
+    auto value = functions_.enclose ? enclosed(*at, !entry.is_read, run) : run();
+    if (value.shape == reply_value::meaning::packed && result.wanted()
+        && !(given.takes_packed && rules >= packed_reply::first_rules))
+      value = encoding::unpacked(value, true);
+    write_reply(value, result, rules);
     return true;
   } catch (const command_error& refusal) {
     result.error(refusal_text(refusal));

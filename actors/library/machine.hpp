@@ -449,7 +449,7 @@ private:
       internal::perform(of(state), std::move(*decoded), at);
       return {reply_value::kind::status, 0, "OK"};
     } else {
-      return encoding::to_reply(internal::perform(of(state), std::move(*decoded), at), known);
+      return encoding::to_packed_reply(internal::perform(of(state), std::move(*decoded), at), known);
     }
   }
 };

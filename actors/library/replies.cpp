@@ -26,7 +26,8 @@ std::string refusal_text(const command_error& refusal) {
 
 void write_reply(const reply_value& value, reply to, uint16_t rules) {
   using shape = schema::Reply::Shape;
-  constexpr shape shapes[] = {shape::PLAIN, shape::DECIMAL, shape::MAP, shape::PAIRS, shape::ENCODED, shape::BIG_NUMBER};
+  constexpr shape shapes[] = {shape::PLAIN,   shape::DECIMAL,    shape::MAP,   shape::PAIRS,
+                              shape::ENCODED, shape::BIG_NUMBER, shape::PACKED};
   auto meaning = shapes[static_cast<size_t>(value.shape)];
   to.shape(meaning == shape::BIG_NUMBER && rules < first_rules_with_big_numbers ? shape::PLAIN : meaning);
   switch (value.type) {
@@ -58,7 +59,10 @@ reply_value value_of(schema::Reply::Reader reply) {
     case schema::Reply::INTEGER:
       return {kind::integer, reply.getInteger()};
     case schema::Reply::BULK:
-      return {kind::bulk, 0, std::string{view(reply.getBulk())}};
+      return {.type = kind::bulk,
+              .text = std::string{view(reply.getBulk())},
+              .shape =
+                reply.getShape() == schema::Reply::Shape::PACKED ? reply_value::meaning::packed : reply_value::meaning::plain};
     case schema::Reply::ARRAY: {
       reply_value all{kind::array};
       all.elements.reserve(reply.getArray().size());

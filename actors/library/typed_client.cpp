@@ -4,12 +4,20 @@
 
 namespace synod {
 
+namespace {
+
+reply_value plain_reply(const reply_value& reply) {
+  return encoding::unpacked(unless_error(reply), false);
+}
+
+} // namespace
+
 future<reply_value> basic_client::call_words(std::vector<std::string> words, const call_options& options) const {
-  return {submit(mode::write, std::move(words), options), unless_error};
+  return {submit(mode::write, std::move(words), options), plain_reply};
 }
 
 future<reply_value> basic_client::query_words(std::vector<std::string> words, const call_options& options) const {
-  return {submit(mode::read, std::move(words), options), unless_error};
+  return {submit(mode::read, std::move(words), options), plain_reply};
 }
 
 std::shared_ptr<call_state> basic_client::submit(mode how, std::vector<std::string> words, const call_options& options) const {

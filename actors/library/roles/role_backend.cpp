@@ -14,6 +14,7 @@ std::shared_ptr<call_state> failed_call(std::exception_ptr why) {
 role_backend::role_backend(role_lifecycle_ptr role, const role_context& context,
                            std::optional<std::chrono::milliseconds> replica_timeout)
   : role_{std::move(role)}, environment_{context.environment}, options_{client_options_of(context)}, fence_{context.tenure} {
+  options_.session.takes_packed = true;
   if (replica_timeout) {
     options_.session.replica_timeout = *replica_timeout;
     options_.session.max_busy_time = {};

@@ -135,6 +135,7 @@ void parallel_queries::open_next(const stored_commit& latest, time_point now) {
         own->reader = performed.state().machine.traits().storage->open_reader(waited);
         std::tie(own->command, own->into, own->at) = std::tie(command, into, at);
         own->at.attempt = own.get();
+        own->at.takes_packed = own->content->getOperations().getTakesPacked();
         if (end < performed.slot_out())
           go_back(own->at, waited, time);
       };

@@ -297,7 +297,9 @@ bool execution::perform_commands(schema::Commands::Reader commands, replies& to,
     check_invariant(operation_ <= operation_id{slot_out(), batch_->request, skip}, "frontier",
                     "slot {} would repeat an operation before {}", slot_out(), to_string(operation_));
   context_ = batch_context(session);
+  context_.takes_packed = commands.getOperations().getTakesPacked();
   auto keep_results = sessions.keeps_results(session);
+  memory_for_reads_ = keep_results || !has_worker() ? 0 : memory_bytes;
   auto cid = first + skip;
   std::optional<reply_packer<commands_format>> replies;
   if (to.wanted(session))
@@ -568,6 +570,7 @@ void execution::apply_to_machine(arguments command, reply result) {
   runner_.tracker_of_task().set_command(spec->name);
   if (spec->first_key == 0)
     track_wrapped_command(command);
+  context_.memory_bytes = spec->access == command_spec::write ? 0 : memory_for_reads_;
   try {
     runner_.call_machine([&] { state_.machine->apply(aligned_arguments{command, aligns_}, result, context_); });
     failed_writes_ += std::exchange(context_.has_failed_write, false);
@@ -645,6 +648,7 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
   reply_packer<query_format> replies{{query.getNumber()}, first, count - first, sink, &query_replies_};
   auto i = first;
   auto has_readers = runner_.has_readers() && may_divide();
+  auto takes_packed = query.getOperations().getTakesPacked();
   has_met_slow_query_ = false;
   runner_.enter_query();
   for_each(query.getOperations(), first, [&](auto& next) {
@@ -657,7 +661,7 @@ unsigned execution::answer(schema::Query::Reader query, unsigned first, reply_si
         return false;
     }
     auto limited = has_readers ? std::optional<query_attempt>{runner_.clock()} : std::nullopt;
-    answer_operation(next, replies.next(), {limited ? &*limited : nullptr});
+    answer_operation(next, replies.next(), {.attempt = limited ? &*limited : nullptr, .takes_packed = takes_packed});
     runner_.count_read_work();
     has_met_slow_query_ = limited && limited->is_stopped();
     if (has_met_slow_query_)
@@ -700,7 +704,8 @@ void execution::query_machine(arguments command, reply result, query_mode mode) 
                      .rules = std::max<uint16_t>(1, state_.version.rules),
                      .attempt = mode.attempt,
                      .group = group,
-                     .memory_bytes = memory_bytes};
+                     .memory_bytes = memory_bytes,
+                     .takes_packed = mode.takes_packed};
   if (read_present) {
     at.idle_ms = std::max<int64_t>(0, read_present() - at.now);
     at.query_seed = ++query_seed;

@@ -244,6 +244,7 @@ private:
   struct query_mode {
     machine_attempt* attempt = nullptr;
     const query_function* instead = nullptr;
+    bool takes_packed = false;
   };
   void answer_operation(const operation& requested, reply result, query_mode mode) const;
   void answer_reserved(arguments command, reply result, query_mode mode) const;
@@ -251,7 +252,8 @@ private:
 
   replicated_state state_;
   runner& runner_;
-  command_table<> commands_; // of the state machine
+  uint64_t memory_for_reads_ = 0; // in the present request; 0 if its results are kept, and so must be equal on all replicas
+  command_table<> commands_;      // of the state machine
   bool aligns_ = state_.machine.traits().needs_aligned_arguments;
   machine_context context_;                                   // of the current request
   bool is_marked_as_failed_ = false;                          // the batch, by a restore

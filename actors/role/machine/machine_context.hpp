@@ -43,6 +43,9 @@ struct machine_context {
   /// The memory of this replica, to which a query may adapt its limits. 0 in a write, and if it is unknown.
   uint64_t memory_bytes = 0;
   hash_key secret{}; ///< the cluster's key, or none; see `machine_traits::needs_secret`
+  /// \cond
+  bool takes_packed = false; // see `Operations` in client.capnp
+  /// \endcond
 
   /// Sends a notification to the subscribers of every replica, and returns its position. The content must be deterministic.
   /// Throws `std::length_error` above `max_notification_bytes`.

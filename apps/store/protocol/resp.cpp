@@ -393,6 +393,10 @@ void writer::shaped_text(std::string_view text, schema::Reply::Shape shape) {
   constexpr size_t format_bytes = 4;
   if (shape == kind::DECIMAL)
     return decimal(text);
+  if (shape == kind::PACKED) {
+    packed_reply::reader from{text};
+    return packed_value(from, 0);
+  }
   if (shape == kind::ENCODED)
     return error("ERR the command was performed, but its result is too large for a Redis client; request fewer rows");
   if (version_ < 3 || (shape != kind::BIG_NUMBER && shape != kind::VERBATIM))
@@ -435,6 +439,33 @@ void writer::elements(capnp::List<schema::Reply>::Reader all, schema::Reply::Sha
       else
         nil();
     }
+  }
+}
+
+void writer::packed_value(packed_reply::reader& from, size_t depth) {
+  using packed_reply::kind;
+  auto found = from.next();
+  if (found.what == kind::integer)
+    return integer(found.integer);
+  if (found.what == kind::big_number)
+    return shaped_text(std::to_string(static_cast<uint64_t>(found.integer)), schema::Reply::Shape::BIG_NUMBER);
+  if (found.what == kind::text)
+    return bulk(found.text);
+  if (found.what == kind::real)
+    return decimal(packed_reply::real_text(found.real()));
+  if (found.what == kind::nil || depth >= packed_reply::max_depth)
+    return nil();
+  auto has_pairs = version_ >= 3 && found.size % 2 == 0 && found.what == kind::pairs;
+  if (found.what == kind::record || (found.what == kind::map && found.size % 2 == 0))
+    map(found.what == kind::record ? found.size : found.size / 2);
+  else
+    array(has_pairs ? found.size / 2 : found.size);
+  for (size_t i = 0; i < found.size && !full(); ++i) {
+    if (found.what == kind::record)
+      bulk(from.name(found, i));
+    else if (has_pairs && i % 2 == 0)
+      array(2);
+    packed_value(from, depth + 1);
   }
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/messages/client.capnp.h"
+#include "synod/messages/packed_reply.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -129,6 +130,7 @@ private:
   void header(char type, int64_t number);
   void shaped_text(std::string_view text, schema::Reply::Shape shape);
   void elements(capnp::List<schema::Reply>::Reader all, schema::Reply::Shape shape);
+  void packed_value(packed_reply::reader& from, size_t depth);
 
   std::string& out_;
   int version_;

@@ -10,6 +10,7 @@
 #include <random>
 #include <set>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace synod::encoding_test {
 
@@ -146,6 +147,41 @@ TEST_CASE("a Redis client receives a result as arrays and maps") {
   CHECK_THROWS_AS(from_reply<std::vector<int8_t>>(to_reply(std::vector{300})), decode_error);
 }
 
+TEST_CASE("a packed result reads like its arrays, for the library and for Redis clients") {
+  struct item {
+    std::string name;
+    std::optional<double> price;
+    std::variant<std::monostate, uint64_t, std::multimap<int, int>> more;
+  };
+  const std::vector<item> items{{"tea", 1.5, UINT64_MAX}, {"", {}, {}}, {"pot", -0.0, std::multimap<int, int>{{1, 2}, {1, 3}}}};
+  auto packed = to_packed_reply(items);
+  REQUIRE(packed.shape == reply_value::meaning::packed);
+  CHECK(resp3_of(packed) == resp3_of(to_reply(items)));
+  CHECK(encode(from_reply<std::vector<item>>(packed)) == encode(items));
+  CHECK(unpacked(packed, false).elements.at(2).elements.at(3).text == "-0");
+  for (auto cut = packed; !cut.text.empty(); cut.text.pop_back()) {
+    CHECK_FALSE(resp3_of(cut).empty());
+    CHECK(unpacked(cut, false).elements.size() <= items.size());
+  }
+}
+
+TEST_CASE("the bytes of a packed result never change, and have each field name once") {
+  struct point {
+    int x;
+    std::string tag;
+  };
+  using namespace std::string_view_literals;
+  CHECK(to_packed_reply(std::vector<point>{{-1, "a"}, {2, ""}}).text == "\1\2\1x\3tag\5\2\10\2\0\0\1\1\3\1a\10\2\0\0\1\4\3\0"sv);
+}
+
+TEST_CASE("an unordered result is sorted by its replies") {
+  CHECK(resp3_of(to_packed_reply(std::unordered_set<double>{10, 9, -1})) == "*3 ,-1 ,10 ,9 ");
+  CHECK(resp3_of(to_packed_reply(std::unordered_set<std::optional<int>>{3, -300, {}})) == "*3 _ :-300 :3 ");
+  CHECK(resp3_of(to_packed_reply(
+          std::unordered_multimap<std::string, std::vector<int>>{{"b", {}}, {"aa", {2}}, {"aa", {1, 5}}, {"aa", {1}}}))
+        == "*4 *2 $2 aa *1 :1 *2 $2 aa *2 :1 :5 *2 $2 aa *1 :2 *2 $1 b *0 ");
+}
+
 TEST_CASE("the library receives a result that is too deep or too large for arrays") {
   struct nested {
     std::vector<nested> inner;
@@ -202,6 +238,10 @@ TEST_CASE("a client skips appended fields of a result at any depth, and notices 
   const std::vector<appended_field> appended{{&typeid(after), 2, 2}};
   CHECK(resp3_of(to_reply(after{1, 2}, {&appended, 1})) == resp3_of(to_reply(before{1, 2})));
   CHECK(from_reply<after>(to_reply(before{1, 2})).notes.at(0) == "none");
+  CHECK(encode(from_reply<std::vector<before>>(to_packed_reply(std::vector<after>{{100, 7, {"a"}}, {5, 6, {}}})))
+        == encode(std::vector<before>{{100, 7}, {5, 6}}));
+  CHECK(from_reply<after>(to_packed_reply(before{1, 2})).notes.at(0) == "none");
+  CHECK_THROWS_WITH(from_reply<swapped>(to_packed_reply(before{1, 2})), doctest::Contains{"swapped has \"debt: int32\""});
   CHECK_THROWS_WITH(from_reply<swapped>(to_reply(before{1, 2})), doctest::Contains{"swapped has \"debt: int32\""});
 }
 

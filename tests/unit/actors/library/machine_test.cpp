@@ -89,6 +89,37 @@ TEST_CASE("arguments that do not decode, and a refusal, are error replies that c
   CHECK(perform(*subject, {"balance", "anna"}) == "nil");
 }
 
+TEST_CASE("a result is packed only for a client that takes it, and only from rules 3 on") {
+  struct lists {
+    std::vector<int> apply(roll) { return {1, 2}; }
+  };
+  auto subject = made(machine<lists>("lists").command<roll>("write"));
+  auto is_packed = [&](uint16_t rules, bool takes_packed) {
+    builder<schema::Reply> output;
+    machine_context at{.rules = rules, .takes_packed = takes_packed};
+    subject->apply(std::vector<std::string_view>{"write"}, reply{*output}, at);
+    CHECK((encoding::from_reply<std::vector<int>>(value_of(output->asReader())) == std::vector{1, 2}));
+    return !output->isArray();
+  };
+  CHECK(is_packed(3, true));
+  CHECK_FALSE(is_packed(3, false));
+  CHECK_FALSE(is_packed(2, true));
+}
+
+TEST_CASE("a read in a slot runs only on a replica that needs its result") {
+  static int queries = 0;
+  struct counting {
+    int query(const balance&) const { return ++queries; }
+  };
+  auto subject = made(machine<counting>("counting").command<balance>("read"));
+  machine_context at;
+  subject->apply(std::vector<std::string_view>{"read", ""}, reply{}, at);
+  CHECK(queries == 0);
+  builder<schema::Reply> output;
+  subject->apply(std::vector<std::string_view>{"read", ""}, reply{*output}, at);
+  CHECK(output->getInteger() == 1);
+}
+
 TEST_CASE("a Redis client reads the largest unsigned number from rules 2 on, and a C++ client under all rules") {
   using numbers = std::tuple<uint64_t, uint64_t, int64_t>;
   struct extremes {
