@@ -232,6 +232,15 @@ def test_a_parallel_query_sees_the_writes_before_it_and_keeps_the_order_of_its_c
     assert shop.replica("b")["parallel queries"] == 10
 
 
+def test_a_pipeline_that_alternates_writes_and_quick_reads_shares_slots_and_stays_in_order(shop):
+    client = shop.client("b", timeout=60)
+    pair = [("SQL", "UPDATE users SET total = total + 1 WHERE id = 1"), ("TEXT", "SELECT total || '' FROM users WHERE id = 1")]
+    first_slot = shop.replica("b")["slot_out"]
+    assert client.pipeline(pair * 1000) == [reply for count in range(1, 1001) for reply in (1, b"%d" % count)]
+    assert shop.replica("b")["slot_out"] - first_slot < 500  # On a busy machine, a late reply makes 100 reads wait.
+    assert shop.number("c", "SELECT total FROM users WHERE id = 1") == 1000
+
+
 def test_the_endless_queries_of_clients_that_have_closed_their_connections_stop(shop):
     gone, half_closed = shop.client("b"), shop.client("b", timeout=60)
     for client in gone, half_closed:

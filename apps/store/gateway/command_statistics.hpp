@@ -3,6 +3,7 @@
 
 #include "synod/apps/store/gateway/client_state.hpp"
 #include "synod/apps/store/gateway/gateway_commands.hpp"
+#include "synod/apps/store/gateway/quick_reads.hpp"
 #include "synod/messages/status.hpp"
 
 #include <absl/container/flat_hash_map.h>
@@ -132,6 +133,8 @@ public:
   const latency_histogram& writes() const { return writes_; }
   /// Returns the number of errors, without those of local commands and those inside the reply to EXEC.
   uint64_t error_replies() const { return error_replies_; }
+
+  quick_reads quick;
 
 private:
   usage_map by_command_;

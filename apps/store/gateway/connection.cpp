@@ -37,6 +37,14 @@ bool needs_no_state_machine(arguments sections) {
   });
 }
 
+/// Returns the status that these INFO sections need, or `nullopt` if they need none.
+std::optional<status_scope> status_for(arguments sections) {
+  if (redis::wants_extra_section(sections, "synod"))
+    return status_scope::whole;
+  auto needs_status = redis::wants_section(sections, "stats") || redis::wants_section(sections, "replication");
+  return needs_status ? std::optional{status_scope::brief} : std::nullopt;
+}
+
 /// In RESP2, a subscriber could not distinguish the reply to another command from a message.
 bool is_allowed_for_subscribers(const gateway_command& command) {
   std::string_view name = command.spec.name;
@@ -80,12 +88,8 @@ void connection::reply_with(auto write) {
     out.error("ERR the reply is larger than the limit of 60 MiB");
   }
   local_bytes_left_ -= std::min(local_bytes_left_, bytes.size());
-  if (!client_.is_muted()) {
-    if (client_.is_subscribed())
-      replies_.append(std::move(bytes));
-    else
-      replies_.add(std::move(bytes));
-  }
+  if (!client_.is_muted())
+    replies_.add(std::move(bytes));
 }
 
 // -- modes --------------------------------------------------------------------
@@ -101,6 +105,7 @@ void connection::receive(std::string_view bytes, time_point now) {
     parser_.feed(bytes);
   if (has_waiting_command())
     return;
+  alternates_ &= !replies_.empty();
   mode_ = parsing{};
   process();
 }
@@ -294,7 +299,8 @@ bool connection::dispatch_replicated(const gateway_command& replicated, argument
   }
   // A command that waits for the session has already passed this check.
   if (replicated.spec.access == command_spec::write && is_memory_setting(args[2]) && !is<awaiting_session>()) {
-    if (!replies_.empty() || !services_.await_status(client_.id)) // An earlier command may change the same setting.
+    if (!replies_.empty()
+        || !services_.await_status(client_.id, status_scope::whole)) // An earlier command may change the same setting.
       return defer();
     if (auto error = check_memory_setting(shared_.node_status.latest(), shared_.profile.has_replica, args[2], args[3])) {
       report_refused("the memory of a replica may not suffice for the setting");
@@ -458,8 +464,9 @@ connection::plan connection::plan_command(const gateway_command& command, argume
   using how = gateway_command::kind;
   if (replies_.has_unconfirmed() && (command.how == how::machine || command.how == how::exec || command.waits))
     return {action::defer}; // PUBLISH and PUBSUB must count the earlier changes of subscriptions.
-  if (command.answer == info_command && !services_.await_status(client_.id))
-    return {action::defer};
+  if (auto needed = command.answer == info_command ? status_for(args.subspan(1)) : std::nullopt)
+    if (!services_.await_status(client_.id, *needed))
+      return {action::defer};
   switch (command.how) {
     case how::machine:
     case how::info:
@@ -496,14 +503,17 @@ connection::plan connection::plan_submission(const gateway_command& command, arg
     turns_to_await_ = yields ? turns_to_await_ - 1 : 0;
     return {yields ? action::defer : action::submit, route::read};
   }
-  if (is_read && shared_.profile.may_block) // In the log, a slow query would delay every replica.
+  // Only a typed state machine is known to skip a logged read on the other replicas.
+  if (is_read && shared_.profile.may_block && !(alternates_ && command.type && shared_.statistics.quick.includes(command)))
     return {action::defer};
   // The script of a user without the right to write is a read too.
   auto read_bytes = is_read || !client_.may_write() ? counted_bytes(args) : 0;
   if (read_bytes > logged_read_limit_bytes) // A plain read bypasses the log when the earlier commands are answered.
     return is_read ? plan{action::defer} : plan::too_large_to_log(read_bytes);
-  if (replies_.has_in_flight(route::read))
+  if (replies_.has_in_flight(route::read)) {
+    alternates_ = true;
     return {action::defer}; // Earlier reads must not see the effect of this command.
+  }
   return {may_log(read_bytes) ? action::submit : action::defer};
 }
 
@@ -622,8 +632,12 @@ void connection::submit(const gateway_command& command, arguments args, route wa
     expect(kind::versions);
   } else if (command.how == how::exec) {
     services_.submit_transaction(origin, transaction_);
-    transaction_.begin_execution();
-    expect(kind::transaction);
+    auto is_mixed = transaction_.has_gateway_commands();
+    if (is_mixed)
+      transaction_.begin_execution();
+    else
+      transaction_.discard();
+    expect(is_mixed ? kind::mixed_transaction : kind::transaction);
   } else if (command.how == how::subscribe) {
     services_.submit(origin, {&reserved::at, 1}, way);
     changes_.add(origin.number, args);
@@ -737,9 +751,8 @@ std::string connection::format_reply(uint64_t ticket, reply_queue::entry& awaite
   resp::writer out{bytes, awaited.version};
   if (awaited.what == kind::barrier) {
     changes_.on_barrier(ticket, reply, shared_.now);
-  } else if (awaited.what == kind::transaction) {
-    bytes = exec_reply(reply, awaited.version);
-    transaction_.end_execution();
+  } else if (awaited.command->how == gateway_command::kind::exec) {
+    bytes = exec_reply(reply, awaited);
   } else if (awaited.what == kind::info) { // Also after an error, because the gateway's own sections need no majority.
     out.verbatim(whole_info(std::move(gateway_infos_.extract(ticket).mapped()), reply));
   } else if (awaited.what == kind::settings) {
@@ -757,10 +770,11 @@ std::string connection::format_reply(uint64_t ticket, reply_queue::entry& awaite
 }
 
 /// Returns the reply to EXEC. A HELLO in the transaction changes the RESP version of the replies after it.
-std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
+std::string connection::exec_reply(schema::Reply::Reader reply, const reply_queue::entry& awaited) {
   std::string bytes;
+  auto version = awaited.version;
   resp::writer all{bytes, version, reply_limit_bytes};
-  transaction_.write_reply(reply, all, [&](const transaction::queued& command, schema::Reply::Reader machine_reply) {
+  auto write_local = [&](const transaction::queued& command, schema::Reply::Reader machine_reply) {
     std::vector<std::string_view> args{command.args.begin(), command.args.end()};
     auto out = all.in_version(version);
     if (command.command->how == gateway_command::kind::settings)
@@ -774,7 +788,13 @@ std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
     if (client_.version != before)
       version = client_.version;
     return version;
-  });
+  };
+  if (awaited.what == kind::mixed_transaction) {
+    transaction_.write_reply(reply, all, write_local);
+    transaction_.end_execution();
+  } else {
+    all.reply(reply);
+  }
   if (all.full()) {
     resp::clear_and_free(bytes);
     all.in_version(version).error("ERR the transaction was performed, its reply is larger than the limit of 60 MiB");
@@ -785,8 +805,10 @@ std::string connection::exec_reply(schema::Reply::Reader reply, int version) {
 /// Counts a submitted command in the statistics, and sends its reply.
 void connection::complete(reply_queue::entry& awaited, std::string&& bytes) {
   auto took = shared_.now - awaited.since;
-  auto is_write = awaited.what == kind::transaction || awaited.command->spec.access == command_spec::write;
+  auto is_write = awaited.command->how == gateway_command::kind::exec || awaited.command->spec.access == command_spec::write;
   shared_.statistics.count_reply(*awaited.command, is_write, took);
+  if (!is_write && shared_.profile.may_block)
+    shared_.statistics.quick.on_reply(*awaited.command, took);
   if (shared_.slow.is_slow(took)) {
     shared_.slow.set_time(shared_.now, [this] { return services_.wall_clock_us(); });
     shared_.slow.add(replies_.arguments_of(awaited), took, client_);
@@ -833,7 +855,7 @@ void connection::push(const redis::published_message& message, std::optional<std
     out.bulk(*pattern);
   out.bulk(message.channel);
   out.bulk(message.content);
-  replies_.append(std::move(held));
+  replies_.add(std::move(held));
 }
 
 } // namespace synod

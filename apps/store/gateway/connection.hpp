@@ -15,7 +15,8 @@ namespace synod {
 ///
 /// Each command sees the effects of all earlier commands of its connection, and of no later ones. Two rules ensure that:
 /// - A read bypasses the log only while no logged command (one that is decided in a slot) is in flight. Otherwise the read is
-///   logged too.
+///   logged too. With a blocking state machine, it waits instead, unless it is one of the `quick_reads` in a pipeline that
+///   alternates.
 /// - A logged command waits until the reads that bypassed the log are answered.
 ///
 /// A command gets a `plan` first, which says whether it must wait, is refused, or how it starts. It then starts exactly once.
@@ -181,7 +182,7 @@ private:
   arguments for_replicas(const gateway_command& command, arguments args, size_t database);
 
   std::string format_reply(uint64_t ticket, reply_queue::entry& awaited, schema::Reply::Reader reply);
-  std::string exec_reply(schema::Reply::Reader reply, int version);
+  std::string exec_reply(schema::Reply::Reader reply, const reply_queue::entry& awaited);
   void complete(reply_queue::entry& awaited, std::string&& bytes);
   void reply_with(auto write);
   void reply_error(std::string_view text);
@@ -195,6 +196,7 @@ private:
   input input_ = input::open;
   bool is_abandoned_ = false;
   bool paused_ = false;
+  bool alternates_ = false; // a write of the present pipeline has waited for a read
   size_t local_bytes_left_ = SIZE_MAX;
 
   resp::parser parser_;

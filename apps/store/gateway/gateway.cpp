@@ -50,7 +50,8 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
     session_{{.timeout = options_.request_timeout,
               .lifetime = options_.session_lifetime,
               .outstanding_limit_bytes = options_.outstanding_limit_bytes,
-              .seed = environment_->random()},
+              .seed = environment_->random(),
+              .takes_packed = true},
              events_},
     profile_{.commands{local_commands(), options_.machine->traits().commands},
              .settings = options_.settings,
@@ -429,6 +430,8 @@ void gateway::on_peer(const peer& change) {
   auto replica = change.as<replica_actor>();
   if (!replica)
     return; // The node announces every role.
+  if (replica->node == options_.node)
+    local_replica_ = replica->handle;
   if (replicas_.renew(*replica))
     lose_replica("the connection to the replica was lost");
   if (!replicas_.current())
@@ -719,6 +722,7 @@ void gateway::on_exit() {
   replicas_.clear();
   gateways_.clear();
   node_ = nullptr;
+  local_replica_ = nullptr;
 }
 
 } // namespace synod

@@ -120,7 +120,7 @@ private:
   void submit(ticket origin, arguments command, route way) override;
   void submit_versions(ticket origin, arguments keys, route way) override;
   void submit_transaction(ticket origin, const transaction& whole) override;
-  bool await_status(uint64_t client_id) override;
+  bool await_status(uint64_t client_id, status_scope needed) override;
   info_sections info(arguments sections) const override;
   int64_t wall_clock_us() const override { return environment_->wall_clock_us(); }
   bool admit(uint64_t client_id) override { return clients_.admit(client_id); }
@@ -181,6 +181,7 @@ private:
 
   // gateway_status.cpp
   void request_status();
+  void request_brief_status();
   void on_node_status(const message<schema::NodeStatus>& status);
 
   environment_ptr environment_;
@@ -201,6 +202,7 @@ private:
   readiness readiness_;
   master_choice masters_{options_.node, options_.address};
   status_requests node_status_;
+  replica_actor local_replica_; // may be null
   command_statistics statistics_;
   slow_log slow_;
   const shared_parts shared_{.profile = profile_,

@@ -27,7 +27,7 @@ public:
   // For local commands.
 
   /// Fetches the node's status for a client's INFO. Returns false until it has arrived; the connection is then resumed.
-  virtual bool await_status(uint64_t client_id) = 0;
+  virtual bool await_status(uint64_t client_id, status_scope needed) = 0;
   /// Returns the gateway's part of these INFO sections, or of all sections if the list is empty.
   virtual info_sections info(arguments sections) const = 0;
   virtual int64_t wall_clock_us() const = 0;

@@ -27,9 +27,11 @@ public:
   }
 
   void line(std::string_view name, const auto& value) {
-    auto added = fmt::format("{}:{}", name, value);
-    std::replace_if(added.begin(), added.end(), [](char letter) { return letter == '\r' || letter == '\n'; }, ' ');
-    built_.back().lines.append(added).append("\r\n");
+    auto& lines = built_.back().lines;
+    auto start = std::ssize(lines);
+    fmt::format_to(std::back_inserter(lines), "{}:{}", name, value);
+    std::replace_if(lines.begin() + start, lines.end(), [](char letter) { return letter == '\r' || letter == '\n'; }, ' ');
+    lines += "\r\n";
   }
 
   info_sections take() { return std::move(built_); }
@@ -85,9 +87,9 @@ std::string seconds_text(std::chrono::microseconds time) {
 
 // -- INFO -----------------------------------------------------------------------
 
-bool gateway::await_status(uint64_t client_id) {
+bool gateway::await_status(uint64_t client_id, status_scope needed) {
   // During a shutdown, a slow role must not delay the commands after INFO beyond the deadline.
-  if (shutdown_ || !node_ || node_status_.await(client_id))
+  if (shutdown_ || !node_ || node_status_.await(client_id, needed))
     return true;
   request_status();
   return false;
@@ -97,10 +99,33 @@ void gateway::request_status() {
   auto delay = node_status_.next_request(clock().now());
   if (!delay)
     return;
-  if (delay->count() > 0)
+  if (node_status_.scope() == status_scope::brief)
+    request_brief_status();
+  else if (delay->count() > 0)
     delayed_send(node_, *delay, status_atom_v);
   else
     send(node_, status_atom_v);
+}
+
+/// A part that does not arrive stays empty.
+void gateway::request_brief_status() {
+  auto built = std::make_shared<builder<schema::NodeStatus>>(4U << 10);
+  auto finish_one = [this, built, missing = std::make_shared<int>(local_replica_ ? 2 : 1)] {
+    if (--*missing == 0)
+      on_node_status(built->finish());
+  };
+  auto on_error = [finish_one](const caf::error&) { finish_one(); };
+  auto on_health = [built, finish_one](const message<schema::Health>& health) {
+    (*built)->setHealth(*health);
+    finish_one();
+  };
+  auto on_replica = [built, finish_one](const message<schema::RoleStatus>& status) {
+    (*built)->initRoles(1)[0].setMachine(status->getMachine());
+    finish_one();
+  };
+  request(node_, caf::infinite, health_atom_v).then(on_health, on_error);
+  if (local_replica_)
+    request(local_replica_, caf::infinite, status_atom_v).then(on_replica, on_error);
 }
 
 void gateway::on_node_status(const message<schema::NodeStatus>& status) {
@@ -113,8 +138,9 @@ void gateway::on_node_status(const message<schema::NodeStatus>& status) {
 
 info_sections gateway::info(arguments sections) const {
   info_text text{sections};
-  auto node = node_status_.latest();
-  auto usage = environment_->usage();
+  auto node = node_status_.latest(status_scope::brief);
+  auto wants = [&](std::string_view section) { return redis::wants_section(sections, section); };
+  auto usage = wants("server") || wants("cpu") || wants("memory") ? environment_->usage() : process_usage{};
   if (text.begin("Server")) {
     auto uptime = clock().now() - readiness_.started();
     text.line("redis_version", "7.0.15");
@@ -164,7 +190,7 @@ info_sections gateway::info(arguments sections) const {
   if (text.begin("Commandstats", redis::wants_extra_section))
     add_command_statistics(text, statistics_);
   if (text.begin("Synod", redis::wants_extra_section))
-    add_all_entries(text, node);
+    add_all_entries(text, node_status_.latest());
   if (text.begin("Memory")) { // The last section, because the state machine has more lines for it.
     text.line("used_memory_rss", usage.resident_bytes);
     text.line("used_memory_peak", usage.peak_resident_bytes);

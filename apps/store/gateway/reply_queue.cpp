@@ -39,17 +39,14 @@ void reply_queue::complete(entry& awaited, std::string&& bytes) {
 }
 
 void reply_queue::add(std::string bytes) {
-  if (empty())
+  if (empty()) {
     output_ += bytes;
-  else if (!bytes.empty())
+  } else if (entries_.back().what == kind::local) {
+    held_bytes_ += bytes.size();
+    entries_.back().bytes += bytes;
+  } else if (!bytes.empty()) {
     push(kind::local, std::move(bytes)).is_complete = true;
-}
-
-void reply_queue::append(std::string bytes) {
-  if (empty() || entries_.back().what != kind::local)
-    return add(std::move(bytes));
-  held_bytes_ += bytes.size();
-  entries_.back().bytes += bytes;
+  }
 }
 
 void reply_queue::add_confirmation(std::string bytes) {

@@ -18,7 +18,7 @@ enum class route : uint8_t {
 /// Reserves a position for each reply that is not known at once, and passes complete replies to the output in that order.
 ///
 /// Bounds: replies are never dropped, so the owner starts no command while the queue `is_full`. A new queue allows
-/// `initial_pending` replies. That number adapts, up to `max_pending`, so that replies of the recent size add up to
+/// `initial_pending` incomplete replies. That number adapts, up to `max_pending`, so that replies of the recent size add up to
 /// `pending_limit_bytes`.
 class reply_queue {
 public:
@@ -26,7 +26,19 @@ public:
   static constexpr size_t max_pending = 1024;
   static constexpr auto& pending_limit_bytes = shrinkable<"gateway: pending reply bytes of a client", 4u << 20, 64>();
 
-  enum class kind : uint8_t { local, simple, info, settings, versions, transaction, attempt, barrier, confirmation };
+  /// The reply to a `mixed_transaction` needs the gateway's own commands.
+  enum class kind : uint8_t {
+    local,
+    simple,
+    info,
+    settings,
+    versions,
+    transaction,
+    mixed_transaction,
+    attempt,
+    barrier,
+    confirmation
+  };
 
   struct entry {
     kind what;
@@ -51,10 +63,8 @@ public:
   entry* find_incomplete(uint64_t number);
   /// Completes an entry of `expect`, and invalidates the reference.
   void complete(entry& awaited, std::string&& bytes);
-  /// Adds a complete reply.
+  /// Adds a complete reply, or a subscriber's message. Consecutive ones share an entry.
   void add(std::string bytes);
-  /// Like `add`, but joins the previous complete reply, because many messages of a subscriber may wait for one reply.
-  void append(std::string bytes);
   /// Adds the reply to a SUBSCRIBE or UNSUBSCRIBE, which waits for `confirm`.
   void add_confirmation(std::string bytes);
   void confirm(uint64_t number);
@@ -70,7 +80,7 @@ public:
   const std::string& output() const { return output_; }
   bool empty() const { return entries_.empty(); }
   size_t size() const { return next_number_ - first_number_; }
-  bool is_full() const { return size() >= limit_; }
+  bool is_full() const { return in_flight_[0] + in_flight_[1] >= limit_ || size() >= 2 * max_pending; }
   bool is_first(const entry& awaited) const { return &awaited == &entries_.front(); }
   bool has_in_flight(route way) const { return in_flight_[static_cast<size_t>(way)] > 0; }
   bool has_unconfirmed() const { return unconfirmed_ > 0; }

@@ -98,6 +98,10 @@ void transaction::unwatch() {
 
 // -- EXEC -----------------------------------------------------------------------
 
+bool transaction::has_gateway_commands() const {
+  return std::ranges::any_of(queue_, [](auto& next) { return next.command->how != gateway_command::kind::machine; });
+}
+
 void transaction::begin_execution() {
   check_invariant(!executing_, "EXEC", "a transaction of {} commands was submitted while another is in flight", queue_.size());
   executing_ = true;

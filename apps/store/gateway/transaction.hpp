@@ -41,7 +41,7 @@ public:
   bool open() const { return open_; }
   /// Returns whether a command could not be queued, so that EXEC must abort.
   bool failed() const { return failed_; }
-  /// Returns whether an EXEC or a WATCH is in flight. Later commands must wait for its reply.
+  /// Returns whether a WATCH or an EXEC with `has_gateway_commands` is in flight. Later commands must wait for its reply.
   bool waits() const { return executing_ || !watching_.empty(); }
 
   /// Opens the transaction (MULTI). Returns false if it is already open.
@@ -71,7 +71,9 @@ public:
   // For EXEC.
   const std::vector<queued>& commands() const { return queue_; }
   const std::map<std::string, uint64_t, std::less<>>& watched() const { return watched_; }
-  /// Notes that EXEC was submitted. Closes the transaction, but keeps its commands for `write_reply`.
+  /// Returns whether the gateway answers a queued command at least in part. Such a command can change the connection.
+  bool has_gateway_commands() const;
+  /// Notes that such an EXEC was submitted. Closes the transaction, but keeps its commands for `write_reply`.
   void begin_execution();
   /// Writes the reply to a command that the gateway answers at least in part. Returns the RESP version for the following replies.
   using local_replier = std::function<int(const queued& command, schema::Reply::Reader machine_reply)>;

@@ -52,7 +52,7 @@ struct test_services : gateway_services {
   bool sends_at_once() const override { return has_session; }
   bool admit(uint64_t) override { return has_space; }
   int64_t wall_clock_us() const override { return 1'234'567; }
-  bool await_status(uint64_t) override { return true; }
+  bool await_status(uint64_t, status_scope) override { return true; }
   info_sections info(arguments sections) const override { return parse_info(sections.empty() ? information : ""); }
   std::vector<client_view> clients() const override {
     std::vector<client_view> all;

@@ -182,4 +182,21 @@ TEST_CASE_FIXTURE(fixture, "the limit for a transaction's reply includes the gat
   CHECK(large_limit.output() == "+PONG\r\n");
 }
 
+TEST_CASE_FIXTURE(fixture, "pipelined transactions are in flight together, until one has a command of the gateway") {
+  say("MULTI\r\nINCR a\r\nEXEC\r\nGET a\r\nMULTI\r\nINCR a\r\nINCR b\r\nEXEC");
+  say("MULTI\r\nSELECT 1\r\nINCR a\r\nEXEC\r\nINCR c");
+  CHECK(submitted(1) == "decide GET a");
+  CHECK(submitted(2) == "transaction 2 commands");
+  CHECK(submitted(3) == "transaction 1 commands");
+  CHECK(submitted(4) == "nothing");
+  report_list(0, {1});
+  write_bulk(1, "1");
+  report_list(2, {2, 1});
+  CHECK(out() == "*1\r\n:1\r\n$1\r\n1\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:2\r\n:1\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n");
+  CHECK(submitted(4) == "nothing");
+  report_list(3, {1});
+  CHECK(out() == "*2\r\n+OK\r\n:1\r\n");
+  CHECK(submitted(4).ends_with(" 1 INCR c"));
+}
+
 } // namespace synod::connection_transaction_test

@@ -10,7 +10,7 @@ TEST_CASE("a reply reaches the output only after all earlier ones") {
   subject.expect(reply_queue::kind::simple, route::read, get, {}, client_state{}, {});
   subject.add("b");
   subject.add_confirmation("c");
-  subject.append("d");
+  subject.add("d");
   CHECK(subject.output().empty());
   CHECK(subject.bytes() == 3);
   subject.complete(*subject.find_incomplete(1), "a");

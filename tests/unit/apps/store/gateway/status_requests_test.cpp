@@ -22,4 +22,25 @@ TEST_CASE("a client waits for a status that was requested after its command") {
   CHECK(subject.await(2));
 }
 
+TEST_CASE("a brief status is requested at once, unless a waiting client needs the whole one") {
+  status_requests subject;
+  const status_requests::time_point now{std::chrono::hours{1}};
+  auto answer = [&](const char* node) {
+    builder<schema::NodeStatus> status;
+    status->setNode(node);
+    subject.on_status(status.finish());
+  };
+  subject.await(1, status_scope::brief);
+  subject.await(2, status_scope::whole);
+  REQUIRE(subject.next_request(now));
+  CHECK(subject.scope() == status_scope::whole);
+  answer("whole");
+  subject.await(3, status_scope::brief);
+  CHECK(subject.next_request(now)->count() == 0);
+  CHECK(subject.scope() == status_scope::brief);
+  answer("brief");
+  CHECK(std::string{subject.latest(status_scope::whole).getNode().cStr()} == "whole");
+  CHECK(std::string{subject.latest(status_scope::brief).getNode().cStr()} == "brief");
+}
+
 } // namespace synod::status_requests_test
