@@ -16,6 +16,9 @@ namespace synod {
 /// Gives each new batch its log time, its version and its mark for a comparison. Each of the three can need a batch while there
 /// are no requests: for a deadline of the state machine, for Raise, and for a comparison.
 ///
+/// While no requests arrive, only `prompt_deadlines` in a row get a batch at once. Later ones share a batch in each
+/// `deadline_interval_ms`, because each batch costs all acceptors a sync.
+///
 /// A batch has the version in use, with two exceptions. The first batch of a cluster has the newest version that this replica and
 /// the connected ones support. The next batch after Raise has the requested version. A replica never raises the version by
 /// itself, because operators could then never go back to the previous release.
@@ -31,6 +34,8 @@ namespace synod {
 class batch_stamps {
 public:
   using time_point = log_clock::time_point;
+
+  static constexpr int64_t prompt_deadlines = 4, deadline_interval_ms = 50;
 
   struct stamp {
     int64_t time;
@@ -76,7 +81,7 @@ public:
     auto time = clock_.read(now);
     if (!time)
       return std::nullopt;
-    auto deadline = batches_in_flight == 0 ? state_.machine.next_deadline() : std::nullopt;
+    auto deadline = batches_in_flight == 0 ? next_deadline() : std::nullopt;
     auto memory_bytes = memory_.for_batch(state_.members);
     auto is_requested =
       raise_.is_set() || requested_engine_.number != 0 || (memory_bytes != 0 && memory_bytes != proposed_memory_bytes_);
@@ -92,10 +97,20 @@ public:
                  needs_era ? cluster_id_ : 0};
   }
 
+  /// Returns the log time at which a deadline of the state machine needs a batch, or `nullopt` if it has none.
+  std::optional<int64_t> next_deadline() const {
+    auto deadline = state_.machine.next_deadline();
+    if (!deadline || *deadline <= state_.log_time) // The state machine needs several batches for what is due.
+      return deadline;
+    return std::max(*deadline, paced_until_ - (prompt_deadlines - 1) * deadline_interval_ms);
+  }
+
   /// Returns whether writes must wait for the choice of the engine.
   bool awaits_engine() const { return !next_engine(); }
 
-  void on_proposed(const stamp& used, time_point now) {
+  void on_proposed(const stamp& used, time_point now, bool has_requests = true) {
+    auto next_turn = std::max(paced_until_, used.time) + deadline_interval_ms;
+    paced_until_ = has_requests ? 0 : std::min(next_turn, used.time + prompt_deadlines * deadline_interval_ms);
     forget_raise();
     proposed_memory_bytes_ = used.memory_bytes;
     if (used.comparison != comparison_schedule::mark::NONE)
@@ -162,6 +177,7 @@ private:
   restored_memory memory_;
   uint64_t cluster_id_;
   uint64_t proposed_memory_bytes_ = 0;
+  int64_t paced_until_ = 0; // each empty batch adds an interval
   cluster_version raise_;
   engine_choice requested_engine_;
   std::map<node_id, peer_release> peers_;

@@ -23,20 +23,28 @@ constexpr std::chrono::milliseconds last_proposal_pause{1200};
 constexpr size_t pvalue_bytes = 136;
 constexpr size_t pointer_bytes = 8;
 
+uint64_t commands_in(const std::vector<proposer::request>& batch) {
+  uint64_t count = 0;
+  for (auto& request : batch)
+    count += request->isCommands() ? request->getCommands().getOperations().getCount() : 0;
+  return count;
+}
+
 } // namespace
 
-bool proposer::may_propose(time_point now) const {
+bool proposer::may_propose(time_point now) {
+  auto is_large = requests_.queued_bytes() >= std::min(large_batch_bytes, limits_.batch_limit_bytes);
   if (in_flight() == 0)
-    return true;
+    return requests_.queued() == 0 || is_large || !gathering_.delays(requests_.arrived_commands(), now);
   if (in_flight() >= limits_.window || requests_.queued() == 0)
     return false;
-  return requests_.queued_bytes() >= std::min(large_batch_bytes, limits_.batch_limit_bytes) || now - proposed_ >= max_wait;
+  return is_large || now - proposed_ >= max_wait;
 }
 
 std::optional<proposer::time_point> proposer::next_proposal_time() const {
-  if (requests_.queued() == 0 || in_flight() == 0 || in_flight() >= limits_.window)
+  if (requests_.queued() == 0 || in_flight() >= limits_.window)
     return std::nullopt;
-  return proposed_ + max_wait;
+  return in_flight() == 0 ? gathering_.until() : proposed_ + max_wait;
 }
 
 message<schema::Pvalue> proposer::propose(const replica_view& current, bool even_empty) {
@@ -59,11 +67,13 @@ message<schema::Pvalue> proposer::propose(const replica_view& current, bool even
   if (batch.empty() && !even_empty)
     return {};
   auto pvalue = form_batch(batch, current);
-  proposals_.insert_or_assign(slot_in_, proposal{pvalue, current.now, backoff{first_proposal_pause, last_proposal_pause}, false});
+  proposals_.insert_or_assign(
+    slot_in_, proposal{pvalue, current.now, backoff{first_proposal_pause, last_proposal_pause}, commands_in(batch)});
   check_invariant(last_proposed() < slot_out + limits_.window, "R5", "slot {} is proposed with slot_out {} and WINDOW {}",
                   last_proposed(), slot_out, limits_.window);
   ++slot_in_;
   proposed_ = current.now;
+  gathering_.on_proposed(requests_.arrived_commands());
   if (auto since = std::exchange(waiting_since_, std::nullopt))
     batching_times_.add(current.now - *since);
   return pvalue;
@@ -153,8 +163,11 @@ void proposer::on_decided(const message<schema::Pvalue>& decided, time_point now
   auto took = std::chrono::duration_cast<std::chrono::microseconds>(now - mine.since);
   decision_times_.add(now - mine.since);
   decision_time_ += (took - decision_time_) / decision_time_memory;
-  if (mine.pvalue.content() == decided.content() || same_value(mine.pvalue->getValue(), decided->getValue()))
+  if (mine.pvalue.content() == decided.content() || same_value(mine.pvalue->getValue(), decided->getValue())) {
+    if (in_flight() == 0)
+      gathering_.on_decided(mine.commands, requests_.arrived_commands(), decision_time_, now);
     return;
+  }
   ++collisions_;
   requests_.on_lost(mine.pvalue);
 }

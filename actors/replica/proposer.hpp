@@ -2,6 +2,7 @@
 #pragma once
 
 #include "synod/actors/replica/catch_up/catch_up.hpp"
+#include "synod/actors/replica/gathering.hpp"
 #include "synod/actors/replica/request_table.hpp"
 #include "synod/actors/replica/state/execution.hpp"
 #include "synod/actors/role/flow/backoff.hpp"
@@ -14,10 +15,8 @@
 namespace synod {
 
 /// `slot_in` and `proposals` of the paper's figure 1, plus batching. Requests that arrive while a slot is in flight form the next
-/// batch. That batch is proposed when no slot is in flight, `max_wait` after the last proposal, or when it is large.
-///
-/// This rule was measured against pacing that adapts to clients and round-trip time (three nodes; 50 and 256 clients; 0, 1 and 10
-/// ms one way). It gave the same throughput (-8 % to +10 %) for 8 % less CPU time.
+/// batch. That batch is proposed when it is large, `max_wait` after the last proposal, or when no slot is in flight and the
+/// `gathering` has ended.
 ///
 /// Bounds: WINDOW proposals (R5), each with at most `batch_limit_requests` requests and `batch_limit_bytes`. A single larger
 /// request forms its own batch.
@@ -99,11 +98,12 @@ private:
     message<schema::Pvalue> pvalue;
     time_point since;
     backoff retry;
+    uint64_t commands = 0;
     bool sent = false;
     uint32_t copy = 0; // for `Reminder.copy`
   };
 
-  bool may_propose(time_point now) const;
+  bool may_propose(time_point now);
   std::vector<request> take_batch(time_point now);
   message<schema::Pvalue> form_batch(const std::vector<request>& batch, const replica_view& current) const;
 
@@ -113,6 +113,7 @@ private:
   std::map<slot_number, proposal> proposals_;  // in flight
   std::chrono::microseconds decision_time_{0}; // smoothed, from propose to decision
   time_point proposed_{};                      // time of the last proposal
+  gathering gathering_{max_wait};
   uint32_t copies_ = 0;
   uint64_t collisions_ = 0;
   std::optional<time_point> waiting_since_; // when `propose` first saw the requests of the next batch

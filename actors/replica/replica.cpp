@@ -254,7 +254,7 @@ message<schema::Pvalue> replica::next_proposal(time_point now) {
   auto proposal = proposer_.propose(view_for_proposer(*stamp, now), stamp->needs_batch);
   if (!proposal)
     return {};
-  stamps_.on_proposed(*stamp, now);
+  stamps_.on_proposed(*stamp, now, proposal->getValue().getRequests().size() > 0);
   if (stamp->comparison != comparison_schedule::mark::NONE)
     snapshots_.on_comparison_proposed(proposal->getSlot());
   return proposal;

@@ -602,7 +602,7 @@ void replica::wake_at(time_point when) {
 /// Wakes the replica at the state machine's next deadline, so that it can advance log time with an empty batch. `propose` handles
 /// deadlines in the past, and the next tick those after it.
 void replica::schedule_expiry() {
-  auto deadline = execution_->state().machine.next_deadline();
+  auto deadline = stamps_.next_deadline();
   if (!deadline || !proposes())
     return;
   auto now = clock().now();

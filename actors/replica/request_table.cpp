@@ -55,8 +55,10 @@ request_table::outcome request_table::add(const request& request, const client& 
   client_bytes_ += from ? size : 0;
   auto added = group.entries.emplace(first, entry{request, from != nullptr}).first;
   queue_from(key, group, added, next_cids_known);
-  if (from || added->second.stage != state::early)
+  if (from || added->second.stage != state::early) {
+    arrived_commands_ += request->isCommands() ? request->getCommands().getOperations().getCount() : 0;
     return outcome::taken;
+  }
   erase(group, added); // The forwarding replica will send the request again.
   if (group.entries.empty() && !group.from)
     all_.erase(key);

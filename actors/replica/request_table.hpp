@@ -62,6 +62,8 @@ public:
   }
   size_t queued() const { return queue_.size(); }
   size_t queued_bytes() const { return queued_bytes_; }
+  /// Returns how many commands `add` has ever taken.
+  uint64_t arrived_commands() const { return arrived_commands_; }
 
   // -- outcomes of requests
 
@@ -158,6 +160,7 @@ private:
   size_t bytes_ = 0;
   size_t client_bytes_ = 0;
   size_t queued_bytes_ = 0;
+  uint64_t arrived_commands_ = 0;
   std::map<series_key, series> all_;
   std::map<int64_t, request_key> queue_;
   bool holds_writes_ = false;

@@ -15,7 +15,7 @@ namespace synod {
 /// the state, and puts the answers into the outbox.
 ///
 /// Log time advances only with batches, so a state can contain data whose deadline has passed, for example without a leader.
-/// Queries then wait for the empty batch that the proposing replica sends for each deadline. Hiding such data by the local clock
+/// Queries then wait for the empty batch that the proposing replica sends for a deadline. Hiding such data by the local clock
 /// would let it reappear at another replica.
 ///
 /// Bounds: those of `read_rounds`. Answering stops when flow control blocks the client, or the turn's work is used up.

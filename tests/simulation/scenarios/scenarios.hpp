@@ -9,6 +9,7 @@ namespace synod::simulation {
 /// Returns the scenarios of this directory, after the `paper_scenarios`.
 std::span<const scenario> all_scenarios();
 
+std::span<const scenario> batching_scenarios();
 std::span<const scenario> cut_scenarios();
 std::span<const scenario> damage_scenarios();
 std::span<const scenario> disk_outage_scenarios();
