@@ -1,8 +1,7 @@
 #include "synod/messages/message.hpp"
 
-#include "synod/messages/node.capnp.h"
-#include "synod/messages/operations.hpp"
 #include "synod/messages/paxos.capnp.h"
+#include "synod/messages/pointer_check.hpp"
 #include "synod/messages/recent_blocks.hpp"
 
 #include <capnp/any.h>
@@ -22,115 +21,6 @@ kj::ArrayPtr<const capnp::word> as_capnp(std::span<const uint64_t> words) {
 
 std::unique_ptr<uint64_t[]> zeroed(size_t words) {
   return std::make_unique<uint64_t[]>(words);
-}
-
-/// Reads every pointer once, following the schema. Throws if a pointer is invalid.
-void visit(capnp::DynamicStruct::Reader value);
-
-/// Refuses a union member of a later version, which readers would mistake for a known member.
-[[noreturn]] void refuse_kind() {
-  KJ_FAIL_REQUIRE("a member of a union that is not known");
-}
-
-/// With reflection, a long array took longer to validate than to compute.
-void visit(capnp::List<schema::Reply>::Reader replies) {
-  for (auto reply : replies)
-    if (reply.isBulk())
-      reply.getBulk();
-    else if (reply.isArray())
-      visit(reply.getArray());
-    else if (reply.isStatus())
-      reply.getStatus();
-    else if (reply.isError())
-      reply.getError();
-    else if (!reply.isInteger() && !reply.isNil() && !reply.isNoArray())
-      refuse_kind();
-}
-
-void visit(capnp::DynamicList::Reader list) {
-  if (list.getSchema() == capnp::Schema::from<capnp::List<schema::Reply>>())
-    return visit(list.as<capnp::List<schema::Reply>>());
-  // A hello lists hundreds of commands. With reflection, they took a third of a short simulated run.
-  if (list.getSchema() == capnp::Schema::from<capnp::List<schema::Hello::Command>>()) {
-    for (auto command : list.as<capnp::List<schema::Hello::Command>>())
-      command.getDescription();
-    return;
-  }
-  switch (list.getSchema().whichElementType()) {
-    case capnp::schema::Type::STRUCT:
-      for (auto element : list)
-        visit(element.as<capnp::DynamicStruct>());
-      break;
-    case capnp::schema::Type::LIST:
-      for (auto element : list)
-        visit(element.as<capnp::DynamicList>());
-      break;
-    case capnp::schema::Type::DATA:
-    case capnp::schema::Type::TEXT:
-      for (unsigned i = 0; i < list.size(); ++i)
-        list[i];
-      break;
-    default:
-      break;
-  }
-}
-
-void visit_field(capnp::DynamicStruct::Reader value, capnp::StructSchema::Field field) {
-  auto type = field.getType();
-  if (field.getProto().isGroup())
-    visit(value.get(field).as<capnp::DynamicStruct>());
-  else if (type.isText() || type.isData())
-    value.get(field);
-  else if (type.isStruct()) {
-    if (value.has(field))
-      visit(value.get(field).as<capnp::DynamicStruct>());
-  } else if (type.isList()) {
-    if (value.has(field))
-      visit(value.get(field).as<capnp::DynamicList>());
-  }
-}
-
-void visit(schema::Operations::Reader operations) {
-  KJ_REQUIRE(is_sound(operations), "operations that cannot be read");
-}
-
-void visit(capnp::DynamicStruct::Reader value) {
-  static const capnp::StructSchema operations = capnp::Schema::from<schema::Operations>();
-  auto schema = value.getSchema();
-  if (schema == operations)
-    return visit(value.as<schema::Operations>());
-  for (auto field : schema.getNonUnionFields())
-    visit_field(value, field);
-  KJ_IF_MAYBE (field, value.which())
-    visit_field(value, *field);
-  else if (schema.getUnionFields().size() > 0)
-    refuse_kind();
-}
-
-void visit(schema::Configuration::Reader configuration) {
-  for (auto node : configuration.getNodes()) {
-    node.getName();
-    node.getHost();
-    for (auto role : node.getRoles())
-      static_cast<void>(role);
-  }
-  configuration.getRemoved();
-}
-
-/// Validates a pvalue without reflection, for speed, because pvalues carry all commands. Must visit every field that replicas
-/// read, because requests are not validated again.
-void visit(schema::Pvalue::Reader pvalue) {
-  pvalue.getBallot();
-  auto batch = pvalue.getValue();
-  for (auto request : batch.getRequests())
-    if (request.isCommands())
-      visit(request.getCommands().getOperations());
-    else if (request.isOpen())
-      request.getOpen();
-    else if (request.isConfiguration())
-      visit(request.getConfiguration());
-    else if (!request.isClose())
-      refuse_kind();
 }
 
 } // namespace
@@ -157,28 +47,8 @@ bool is_sound(std::span<const uint64_t> words, const std::function<void(capnp::M
   return failure == nullptr;
 }
 
-namespace {
-
-/// Returns whether the struct has no pointers, unions or groups. Validating the root pointer is then sufficient.
-bool holds_numbers_only(const capnp::StructSchema& schema) {
-  auto shape = schema.getProto().getStruct();
-  if (shape.getPointerCount() > 0 || shape.getDiscriminantCount() > 0)
-    return false;
-  for (auto field : shape.getFields())
-    if (field.isGroup())
-      return false;
-  return true;
-}
-
-} // namespace
-
 bool is_sound(std::span<const uint64_t> words, const capnp::StructSchema& schema) {
-  static const capnp::StructSchema pvalue = capnp::Schema::from<schema::Pvalue>();
-  if (holds_numbers_only(schema)) // A fast path for most messages between acceptors and replicas.
-    return is_sound(words, [](capnp::MessageReader& reader) { reader.getRoot<capnp::AnyStruct>(); });
-  if (schema == pvalue)
-    return is_sound(words, [](capnp::MessageReader& reader) { visit(reader.getRoot<schema::Pvalue>()); });
-  return is_sound(words, [&](capnp::MessageReader& reader) { visit(reader.getRoot<capnp::DynamicStruct>(schema)); });
+  return is_sound(words, [&](capnp::MessageReader& reader) { read_all_pointers(reader.getRoot<capnp::AnyStruct>(), schema); });
 }
 
 block_ptr check(std::span<const uint64_t> words, const capnp::StructSchema& schema) {
