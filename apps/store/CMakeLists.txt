@@ -10,10 +10,8 @@ endif()
 
 synod_library(store)
 synod_import(synod::mpfr mpfr mpfr.h)
-synod_import(synod::gmp gmp gmp.h)
-# The installed target names MPFR and its GMP only to the linker, so that users of the other targets need none.
-target_link_libraries(synod_store PUBLIC synod_gateway PRIVATE $<BUILD_INTERFACE:synod::mpfr> $<INSTALL_INTERFACE:mpfr>
-  $<BUILD_INTERFACE:synod::gmp> $<INSTALL_INTERFACE:gmp>)
+# The installed target names MPFR only to the linker, so that users of the other targets need none.
+target_link_libraries(synod_store PUBLIC synod_gateway PRIVATE $<BUILD_INTERFACE:synod::mpfr> $<INSTALL_INTERFACE:mpfr>)
 target_include_directories(synod_store SYSTEM PRIVATE ${SYNOD_SIP_HASH_INCLUDE})
 synod_sources(synod_store GROUP state with_store.cpp collections changes state)
 synod_sources(synod_store GROUP commands commands)

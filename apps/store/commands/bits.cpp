@@ -3,8 +3,6 @@
 #include "synod/apps/store/commands/strings.hpp"
 #include "synod/apps/store/commands/table.hpp"
 
-#include <gmp.h>
-
 #include <algorithm>
 #include <bit>
 #include <cstring>
@@ -12,6 +10,14 @@
 namespace synod::redis {
 
 namespace {
+
+using block [[gnu::vector_size(16)]] = uint64_t;
+
+block block_at(const char* bytes) {
+  block found{};
+  std::memcpy(&found, bytes, sizeof found);
+  return found;
+}
 
 void getbit(const machine& m, arguments args, reply result) {
   auto offset = bit_offset_in(m, args[2]);
@@ -49,16 +55,25 @@ void pay_for_search(const machine& m, size_t bits) {
   m.budget().count(bits / 8 / bytes_per_unit);
 }
 
-/// GMP chooses the best instructions of the CPU, but needs aligned words.
+/// Adds up the bits within each byte, which is faster than `std::popcount` unless the compiler may assume a recent CPU.
 size_t count_ones(std::string_view bytes) {
-  auto of_bytes = [](std::string_view part) {
-    return std::ranges::fold_left(part, size_t{0}, [](size_t sum, unsigned char bits) { return sum + std::popcount(bits); });
-  };
-  auto head = bytes.substr(0, -reinterpret_cast<uintptr_t>(bytes.data()) % sizeof(mp_limb_t));
-  bytes.remove_prefix(head.size());
-  auto words = bytes.size() / sizeof(mp_limb_t);
-  auto of_words = words > 0 ? mpn_popcount(reinterpret_cast<const mp_limb_t*>(bytes.data()), static_cast<mp_size_t>(words)) : 0;
-  return of_bytes(head) + of_words + of_bytes(bytes.substr(words * sizeof(mp_limb_t)));
+  constexpr size_t blocks_per_sum = 31; // A byte then counts at most 248 bits.
+  size_t count = 0;
+  while (bytes.size() >= sizeof(block)) {
+    block sums{};
+    for (auto left = std::min(blocks_per_sum, bytes.size() / sizeof(block)); left > 0;
+         --left, bytes.remove_prefix(sizeof(block))) {
+      auto bits = block_at(bytes.data());
+      bits -= bits >> 1 & 0x5555'5555'5555'5555;
+      bits = (bits & 0x3333'3333'3333'3333) + (bits >> 2 & 0x3333'3333'3333'3333);
+      sums += (bits + (bits >> 4)) & 0x0f0f'0f0f'0f0f'0f0f;
+    }
+    sums = (sums & 0x00ff'00ff'00ff'00ff) + (sums >> 8 & 0x00ff'00ff'00ff'00ff);
+    count += (sums[0] + sums[1]) * 0x0001'0001'0001'0001 >> 48;
+  }
+  for (auto rest : bytes)
+    count += std::popcount(static_cast<uint8_t>(rest));
+  return count;
 }
 
 void bitcount(const machine& m, arguments args, reply result) {
@@ -129,12 +144,10 @@ void bitpos(const machine& m, arguments args, reply result) {
     result.integer(-1);
 }
 
-/// Works on blocks of a fixed size, for which the compiler uses vector instructions.
 void combine(char* into, std::string_view operand, auto operation) {
-  std::array<char, 64> block{};
-  for (; operand.size() >= block.size(); operand.remove_prefix(block.size())) {
-    std::transform(into, into + block.size(), operand.begin(), block.begin(), operation);
-    into = std::ranges::copy(block, into).out;
+  for (; operand.size() >= sizeof(block); operand.remove_prefix(sizeof(block)), into += sizeof(block)) {
+    const block combined = operation(block_at(into), block_at(operand.data()));
+    std::memcpy(into, &combined, sizeof combined);
   }
   std::transform(operand.begin(), operand.end(), into, into, operation);
 }
