@@ -5,6 +5,8 @@
 #include <charconv>
 #include <cmath>
 #include <limits>
+#include <optional>
+#include <utility>
 
 namespace synod::packed_reply {
 
@@ -63,12 +65,32 @@ void writer::sort(std::span<const size_t> starts) {
     entries.push_back(std::string_view{unsorted}.substr(starts[i] - starts.front(), end - starts[i]));
   }
   std::ranges::sort(entries, is_before);
+  is_reordered_ = true;
   values_.resize(starts.front());
   for (auto entry : entries)
     values_ += entry;
 }
 
+/// Numbers the definitions by their first use, so that the order before a sort leaves no trace.
+void writer::renumber() {
+  std::vector<std::optional<uint16_t>> new_indexes(definitions_.size());
+  const auto earlier = std::exchange(definitions_, {});
+  for (cursor all{values_}; !all.at_end();) {
+    auto found = all.next();
+    if (found.what != kind::record)
+      continue;
+    auto& index = new_indexes[found.definition];
+    if (!index)
+      index = define(earlier[found.definition]);
+    auto end = values_.size() - all.left();
+    values_[end - 2] = static_cast<char>(*index);
+    values_[end - 1] = static_cast<char>(*index >> 8);
+  }
+}
+
 std::string writer::finish() && {
+  if (is_reordered_ && definitions_.size() > 1)
+    renumber();
   std::string start;
   write_varint(std::back_inserter(start), definitions_.size());
   for (auto names : definitions_) {

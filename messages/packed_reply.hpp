@@ -83,9 +83,11 @@ private:
     values_ += static_cast<char>(what);
     write_varint(std::back_inserter(values_), number);
   }
+  void renumber();
 
   std::vector<std::span<const std::string>> definitions_;
   std::string values_;
+  bool is_reordered_ = false;
 };
 
 /// Reads values in the order of their starts. Malformed bytes read as nil, and no size exceeds the number of remaining bytes.
@@ -94,6 +96,7 @@ public:
   explicit cursor(std::string_view values = {}) : next_{values.data()}, end_{next_ + values.size()} {}
 
   bool at_end() const { return next_ == end_; }
+  size_t left() const { return static_cast<size_t>(end_ - next_); }
   token next() {
     token found{.what = at_end() ? kind::nil : static_cast<kind>(*next_++)};
     if (found.what == kind::text) {
@@ -130,7 +133,6 @@ protected:
   }
 
 private:
-  size_t left() const { return static_cast<size_t>(end_ - next_); }
   uint64_t number() {
     uint64_t found = 0;
     return read_varint(next_, end_, found) ? found : 0;

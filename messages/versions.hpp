@@ -22,7 +22,7 @@ constexpr version_range protocol_versions{13, 13};
 
 /// Versions of the rules by which a replica performs requests, for any state machine. Release 1.0 has version 1. Version 2
 /// fails an operation that interrupts every replica, and changes some results of SQL (see the changelog). Version 3 refuses
-/// more harmful SQL, gives SQLite's pages checksums, and has fences for sessions.
+/// more harmful SQL, gives SQLite's pages checksums, packs large results, and has fences for sessions.
 constexpr version_range rules_versions{1, 3};
 constexpr uint16_t first_rules_with_fences = 3;
 

@@ -182,6 +182,21 @@ TEST_CASE("an unordered result is sorted by its replies") {
         == "*4 *2 $2 aa *1 :1 *2 $2 aa *2 :1 :5 *2 $2 aa *1 :2 *2 $1 b *0 ");
 }
 
+TEST_CASE("a packed hash table has the same bytes whichever type of struct comes first") {
+  struct cat {
+    int lives;
+  };
+  struct dog {
+    int tricks;
+  };
+  using pets = std::unordered_map<int, std::variant<cat, dog>>;
+  const pets cat_first{{1, cat{9}}, {2, dog{3}}}, dog_first{{2, dog{3}}, {1, cat{9}}};
+  REQUIRE(cat_first.begin()->first != dog_first.begin()->first);
+  CHECK(to_packed_reply(cat_first).text == to_packed_reply(dog_first).text);
+  for (auto* each : {&cat_first, &dog_first})
+    CHECK(encode(from_reply<pets>(to_packed_reply(*each))) == encode(cat_first));
+}
+
 TEST_CASE("the library receives a result that is too deep or too large for arrays") {
   struct nested {
     std::vector<nested> inner;
