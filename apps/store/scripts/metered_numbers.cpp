@@ -22,7 +22,8 @@ std::optional<double> certain_rounding(long double precise) {
   static_assert(std::numeric_limits<long double>::digits >= 64);
   auto margin = precise * (16 * std::numeric_limits<long double>::epsilon());
   auto low = static_cast<double>(precise - margin), high = static_cast<double>(precise + margin);
-  return low == high && std::isnormal(low) ? std::optional{low} : std::nullopt;
+  auto is_extended = precise + margin != precise; // An emulator or a program can lower the precision of x87.
+  return is_extended && low == high && std::isnormal(low) ? std::optional{low} : std::nullopt;
 }
 
 /// Returns the correctly rounded result, on which all hosts agree. The C library's `double` functions give other results on a CPU
