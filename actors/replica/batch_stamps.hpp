@@ -70,10 +70,11 @@ public:
   }
   /// Likewise for another replica of this process, which supports the same.
   void on_local_peer(node_id node) { on_peer(node, newest_, state_.machine.traits().engine.version); }
-  /// Call when the active leader changes. The node repeats its request until it succeeds.
-  void forget_raise() {
+  /// Call when the active leader changes. The node repeats its request for a raise until it succeeds.
+  void forget_pending() {
     raise_ = {};
     requested_engine_ = {};
+    paced_until_ = 0; // The times of undecided batches may be wrong.
   }
 
   /// Returns the stamp of the next batch, or `nullopt` until a leader's heartbeat has brought cluster time.
@@ -110,8 +111,9 @@ public:
 
   void on_proposed(const stamp& used, time_point now, bool has_requests = true) {
     auto next_turn = std::max(paced_until_, used.time) + deadline_interval_ms;
-    paced_until_ = has_requests ? 0 : std::min(next_turn, used.time + prompt_deadlines * deadline_interval_ms);
-    forget_raise();
+    forget_pending();
+    if (!has_requests)
+      paced_until_ = std::min(next_turn, used.time + prompt_deadlines * deadline_interval_ms);
     proposed_memory_bytes_ = used.memory_bytes;
     if (used.comparison != comparison_schedule::mark::NONE)
       schedule_.on_proposed(now);

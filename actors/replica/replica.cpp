@@ -175,7 +175,7 @@ void replica::propose() {
   while (auto proposal = next_proposal(now))
     send_proposals({proposal});
   if (auto next = proposer_.next_proposal_time()) // Some requests wait for a larger batch.
-    wake_at(*next);
+    wake_at(*next, now);
 }
 
 // decision: add it to `decisions`, then perform all slots that are ready. A decision is valid under any ballot.
@@ -569,7 +569,7 @@ void replica::on_ballot(ballot active, slot_number free_slot) {
   if (!leader_.on_ballot(active))
     return; // The usual case: the leader has not changed.
   mark_rare<"replica: the leader changes while a command is paused">(runner_.is_paused());
-  stamps_.forget_raise();
+  stamps_.forget_pending();
   catch_up_.on_new_leader();
   leader_.update_proposer(replicas_, catch_up_.lost());
   restart_requests(std::max(slot_out(), free_slot), "a new leader is active");

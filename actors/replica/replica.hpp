@@ -247,7 +247,7 @@ private:
   std::unique_ptr<worker> make_worker(std::function<void()> on_entered);
   void begin_turn();
   void on_tick();
-  void wake_at(time_point when);
+  void wake_at(time_point when, time_point now);
   void schedule_expiry();
   void yield(std::chrono::nanoseconds pause = std::chrono::microseconds{1});
   void on_turn();

@@ -145,7 +145,7 @@ void replica::serve_reads() {
   send_replies();
   for (auto next : {read_rounds_.next_round_time(), read_rounds_.retry_time()})
     if (next)
-      wake_at(*next);
+      wake_at(*next, now);
 }
 
 void replica::send_local_proof() {
@@ -590,9 +590,9 @@ void replica::on_tick() {
   leader_.report_full_disks(now);
 }
 
-/// Schedules a call of `advance`. Ignores a time in the past.
-void replica::wake_at(time_point when) {
-  auto now = clock().now();
+/// Schedules a call of `advance`. Ignores a time in the past. Pass the `now` at which you have decided to wait, because `when`
+/// may have passed since.
+void replica::wake_at(time_point when, time_point now) {
   if (when <= now || (wakes_at_ > now && wakes_at_ <= when))
     return;
   wakes_at_ = when;
@@ -608,7 +608,7 @@ void replica::schedule_expiry() {
   auto now = clock().now();
   auto log_time = log_clock_.read(now);
   if (log_time && *deadline > *log_time && *deadline - *log_time <= tick_interval.count())
-    wake_at(now + std::chrono::milliseconds{*deadline - *log_time});
+    wake_at(now + std::chrono::milliseconds{*deadline - *log_time}, now);
 }
 
 /// Continues after the other actors and the sockets have had their turn. A plain message could be handled before those.

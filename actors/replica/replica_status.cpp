@@ -38,7 +38,7 @@ message<schema::RoleStatus> replica::status() const {
     .flag("unkeyed hash", lacks_hash_key, "The cluster keeps the hash of release 1.0, which chosen key names can slow down")
     .counter("commands performed", performed, "Decided commands that were performed, including those replayed after a start")
     .counter("commands skipped", execution_->commands_skipped(), "Decided commands that were duplicates or out of order")
-    .counter("commands failed", state.commands_failed, "Commands for which the state machine has thrown an exception")
+    .counter("commands failed", state.commands_failed, "Writes for which the state machine has thrown an exception")
     .counter("slot collisions", collisions, "Proposals that lost their slot to another value")
     .gauge("collisions per 10000 commands", performed ? collisions * 10000 / performed : 0,
            "Proposals that lost their slot, per 10000 commands")

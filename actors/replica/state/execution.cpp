@@ -591,7 +591,7 @@ void execution::apply_to_machine(arguments command, reply result) {
       throw operation_undone{};
     }
     reply_with_exception(command, result, taken);
-    ++state_.commands_failed;
+    state_.commands_failed += spec->access != command_spec::read; // The other replicas may skip a read.
     failed_writes_ += spec->access == command_spec::write;
   } catch (...) {
     interrupt(command, interruption_cause::CRASH);

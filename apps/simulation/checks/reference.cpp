@@ -264,7 +264,7 @@ void reference::apply(arguments command, uint64_t session_id, schema::Reply::Bui
     machine_->apply(aligned_arguments{command, machine_.traits().needs_aligned_arguments}, result, at);
   } catch (const std::exception&) {
     result.replace_by_error(command_failed_error, taken);
-    ++commands_failed_;
+    commands_failed_ += !spec || spec->access != command_spec::read;
   }
   if (on_command)
     on_command(command, reply_text(output.asReader()));

@@ -140,8 +140,8 @@ void expiries_share_slots(scripted_cluster& cluster) {
     cluster.wait(3100ms);
     slots.check_at_most(48);
   }
-  cluster.expect(leader, "DBSIZE", "0");
-  for (int i = 0; i < 20; ++i) { // As the test of an application would.
+  cluster.expect(leader, "DBSIZE", "1"); // The key of the start remains.
+  for (int i = 0; i < 20; ++i) {         // As the test of an application would.
     cluster.expect(leader, "SET brief v PX 5", "OK");
     cluster.wait(10ms);
     cluster.expect(leader, "GET brief", "(nil)");

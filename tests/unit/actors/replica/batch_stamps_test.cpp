@@ -103,7 +103,7 @@ TEST_CASE_FIXTURE(fixture, "the version of an existing cluster rises only on req
   CHECK(raise_to(second));
   CHECK(stamp_under(first).version == second);
   CHECK(stamp_under(third).version == third);
-  subject.forget_raise();
+  subject.forget_pending();
   CHECK(stamp_under(first).version == first);
 }
 

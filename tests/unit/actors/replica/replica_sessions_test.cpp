@@ -49,6 +49,7 @@ TEST_CASE_FIXTURE(replica_fixture, "in order: a command that wins its slot is pr
   decide(proposal());
   decide(lost->getSlot()); // Another value wins the slot.
   CHECK(number("commands performed") == 0);
+  pass(std::chrono::milliseconds{1}); // The replica gathers clients after its decision.
   decide(proposal());
   CHECK(number("commands performed") == 2);
 }
