@@ -7,6 +7,7 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 #include "synod/actors/transport/basp_codec.hpp"
+#include "synod/actors/transport/basp_link.hpp"
 #include "synod/actors/transport/link_broker.hpp"
 #include "synod/actors/transport/link_handshake.hpp"
 #include "synod/actors/transport/link_middleman.hpp"
@@ -174,6 +175,8 @@ public:
     ::poll(&input, 1, limit_ms);
     char buffer[caf::io::basp::header_size];
     awaited_heartbeat_.assign(buffer, static_cast<size_t>(std::max<ssize_t>(0, ::recv(sockets_[1], buffer, sizeof buffer, 0))));
+    if (constexpr size_t flags_at = 3; awaited_heartbeat_.size() > flags_at) // Earlier releases ignore the flags of a heartbeat.
+      awaited_heartbeat_[flags_at] &= static_cast<char>(~basp_link::reads_differences_flag);
   }
 
   const uint32_t number;
