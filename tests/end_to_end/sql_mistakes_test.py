@@ -237,8 +237,18 @@ def test_a_pipeline_that_alternates_writes_and_quick_reads_shares_slots_and_stay
     pair = [("SQL", "UPDATE users SET total = total + 1 WHERE id = 1"), ("TEXT", "SELECT total || '' FROM users WHERE id = 1")]
     first_slot = shop.replica("b")["slot_out"]
     assert client.pipeline(pair * 1000) == [reply for count in range(1, 1001) for reply in (1, b"%d" % count)]
-    assert shop.replica("b")["slot_out"] - first_slot < 500  # On a busy machine, a late reply makes 100 reads wait.
+    # At most 64 reads share a slot. On a busy machine, a late reply makes 100 reads wait.
+    assert 1000 // 65 <= shop.replica("b")["slot_out"] - first_slot < 500
     assert shop.number("c", "SELECT total FROM users WHERE id = 1") == 1000
+
+
+def test_a_slow_query_between_writes_and_quick_reads_still_moves_to_a_reader(shop):
+    write, total = ("SQL", "UPDATE users SET total = total + 1 WHERE id = 1"), "(SELECT total FROM users WHERE id = 1)"
+    quick = [write, ("TEXT", f"SELECT {total} || ''")] * 5
+    slow = [write, ("TEXT", numbers(1_000_000) + f"SELECT (min(i) + {total}) || '' FROM n")]
+    replies = shop.client("b", timeout=60).pipeline(quick + slow * 2 + quick)
+    assert replies == [reply for count in range(1, 13) for reply in (1, b"%d" % count)]
+    assert shop.replica("b")["parallel queries"] >= 2
 
 
 def test_the_endless_queries_of_clients_that_have_closed_their_connections_stop(shop):

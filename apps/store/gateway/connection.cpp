@@ -41,8 +41,9 @@ bool needs_no_state_machine(arguments sections) {
 std::optional<status_scope> status_for(arguments sections) {
   if (redis::wants_extra_section(sections, "synod"))
     return status_scope::whole;
-  auto needs_status = redis::wants_section(sections, "stats") || redis::wants_section(sections, "replication");
-  return needs_status ? std::optional{status_scope::brief} : std::nullopt;
+  if (redis::wants_section(sections, "stats"))
+    return status_scope::machine;
+  return redis::wants_section(sections, "replication") ? std::optional{status_scope::health} : std::nullopt;
 }
 
 /// In RESP2, a subscriber could not distinguish the reply to another command from a message.
@@ -491,6 +492,14 @@ connection::plan connection::plan_command(const gateway_command& command, argume
   return {action::answer_locally};
 }
 
+/// Returns the read's kind in `quick_reads`, or 0 if it has none. Only a typed state machine is known to skip a logged read on
+/// the other replicas. With readers, no query should delay writes, so the arguments count too.
+size_t connection::kind_of_read(const gateway_command& command, arguments args) const {
+  if (!shared_.profile.may_block || !command.type || command.spec.access != command_spec::read)
+    return 0;
+  return quick_reads::kind_of(shared_.profile.has_readers ? args : args.first(1));
+}
+
 connection::plan connection::plan_submission(const gateway_command& command, arguments args) {
   if (command.how == gateway_command::kind::info
       && (!services_.accepts_commands() || shared_.node.is_cut_off() || needs_no_state_machine(args.subspan(1))))
@@ -503,8 +512,9 @@ connection::plan connection::plan_submission(const gateway_command& command, arg
     turns_to_await_ = yields ? turns_to_await_ - 1 : 0;
     return {yields ? action::defer : action::submit, route::read};
   }
-  // Only a typed state machine is known to skip a logged read on the other replicas.
-  if (is_read && shared_.profile.may_block && !(alternates_ && command.type && shared_.statistics.quick.includes(command)))
+  if (is_read && shared_.profile.may_block
+      && (!alternates_
+          || logged_read_time_ + shared_.statistics.quick.expected_time(kind_of_read(command, args)) > quick_reads::max_time))
     return {action::defer};
   // The script of a user without the right to write is a read too.
   auto read_bytes = is_read || !client_.may_write() ? counted_bytes(args) : 0;
@@ -625,7 +635,14 @@ void connection::queue(const gateway_command& command, arguments args) {
 void connection::submit(const gateway_command& command, arguments args, route way) {
   using how = gateway_command::kind;
   const ticket origin{client_.id, replies_.next_number()};
-  auto expect = [&](kind what) { replies_.expect(what, way, command, parser_.arguments(), client_, shared_.now); };
+  auto read_kind = kind_of_read(command, args);
+  auto expect = [&](kind what) {
+    replies_.expect(what, way, command, parser_.arguments(), client_, shared_.now).read_kind = read_kind;
+  };
+  if (way == route::read)
+    logged_read_time_ = {};
+  else if (read_kind != 0)
+    logged_read_time_ += shared_.statistics.quick.expected_time(read_kind);
   if (command.how == how::watch) {
     services_.submit_versions(origin, args, way);
     transaction_.begin_watch(args);
@@ -807,8 +824,8 @@ void connection::complete(reply_queue::entry& awaited, std::string&& bytes) {
   auto took = shared_.now - awaited.since;
   auto is_write = awaited.command->how == gateway_command::kind::exec || awaited.command->spec.access == command_spec::write;
   shared_.statistics.count_reply(*awaited.command, is_write, took);
-  if (!is_write && shared_.profile.may_block)
-    shared_.statistics.quick.on_reply(*awaited.command, took);
+  if (awaited.read_kind != 0)
+    shared_.statistics.quick.on_reply(awaited.read_kind, took);
   if (shared_.slow.is_slow(took)) {
     shared_.slow.set_time(shared_.now, [this] { return services_.wall_clock_us(); });
     shared_.slow.add(replies_.arguments_of(awaited), took, client_);

@@ -165,6 +165,7 @@ private:
 
   std::optional<std::string> denial_of(const gateway_command& command) const;
   plan plan_command(const gateway_command& command, arguments args);
+  size_t kind_of_read(const gateway_command& command, arguments args) const;
   plan plan_submission(const gateway_command& command, arguments args);
   plan plan_watch(arguments keys);
   plan plan_exec();
@@ -196,7 +197,8 @@ private:
   input input_ = input::open;
   bool is_abandoned_ = false;
   bool paused_ = false;
-  bool alternates_ = false; // a write of the present pipeline has waited for a read
+  bool alternates_ = false;                  // a write of the present pipeline has waited for a read
+  quick_reads::duration logged_read_time_{}; // expected, since the last read that bypassed the log
   size_t local_bytes_left_ = SIZE_MAX;
 
   resp::parser parser_;

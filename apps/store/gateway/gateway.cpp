@@ -58,7 +58,8 @@ gateway::gateway(caf::actor_config& config, environment_ptr environment, std::sh
              .master_names = options_.master_names,
              .has_replica = options_.has_replica,
              .can_watch = options_.machine->traits().transactions != nullptr,
-             .may_block = options_.machine->traits().is_blocking()},
+             .may_block = options_.machine->traits().is_blocking(),
+             .has_readers = options_.machine->traits().reader_threads > 0},
     warnings_{[host = environment_](const std::string& line) { host->log().warn("gateway {}", line); }},
     receipts_{hash_for_digest(options_.node_name, static_cast<uint64_t>(environment_->wall_clock_us())),
               max_timeouts * options_.request_timeout + 5 * receipt_tracker::time_to_store},
@@ -94,6 +95,7 @@ gateway::behavior_type gateway::make_behavior() {
     [this](const message<schema::RoleStatus>& status) { on_gateway_status(status); },
     [this](const message<schema::SessionOwners>& owners) { on_session_owners(owners); },
     [this](wake_atom) { on_wake(); },
+    [this](health_atom) { request_brief_status(); },
   };
 }
 

@@ -16,7 +16,7 @@ namespace synod {
 /// A gateway that also follows the notifications and sessions of its replica, and the status of the other gateways.
 using redis_gateway_actor =
   gateway_actor::extend<caf::reacts_to<message<schema::Notifications>>, caf::reacts_to<message<schema::SessionOwners>>,
-                        caf::reacts_to<message<schema::RoleStatus>>, caf::reacts_to<wake_atom>>;
+                        caf::reacts_to<message<schema::RoleStatus>>, caf::reacts_to<wake_atom>, caf::reacts_to<health_atom>>;
 template <>
 inline constexpr std::string_view role_name_of<redis_gateway_actor> = "gateway";
 

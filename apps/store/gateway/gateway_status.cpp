@@ -1,6 +1,7 @@
 // A gateway's INFO and status.
 #include "synod/apps/store/gateway/gateway.hpp"
 
+#include "synod/actors/role/timing.hpp"
 #include "synod/apps/store/protocol/redis_text.hpp"
 #include "synod/messages/facts.hpp"
 #include "synod/messages/versions.hpp"
@@ -99,8 +100,8 @@ void gateway::request_status() {
   auto delay = node_status_.next_request(clock().now());
   if (!delay)
     return;
-  if (node_status_.scope() == status_scope::brief)
-    request_brief_status();
+  if (node_status_.scope() != status_scope::whole)
+    send(this, health_atom_v); // Requests must start in a message handler.
   else if (delay->count() > 0)
     delayed_send(node_, *delay, status_atom_v);
   else
@@ -110,7 +111,8 @@ void gateway::request_status() {
 /// A part that does not arrive stays empty.
 void gateway::request_brief_status() {
   auto built = std::make_shared<builder<schema::NodeStatus>>(4U << 10);
-  auto finish_one = [this, built, missing = std::make_shared<int>(local_replica_ ? 2 : 1)] {
+  auto asks_replica = local_replica_ && node_status_.scope() == status_scope::machine;
+  auto finish_one = [this, built, missing = std::make_shared<int>(asks_replica ? 2 : 1)] {
     if (--*missing == 0)
       on_node_status(built->finish());
   };
@@ -123,9 +125,9 @@ void gateway::request_brief_status() {
     (*built)->initRoles(1)[0].setMachine(status->getMachine());
     finish_one();
   };
-  request(node_, caf::infinite, health_atom_v).then(on_health, on_error);
-  if (local_replica_)
-    request(local_replica_, caf::infinite, status_atom_v).then(on_replica, on_error);
+  request(node_, timing::status_timeout, health_atom_v).then(on_health, on_error);
+  if (asks_replica)
+    request(local_replica_, timing::status_timeout, status_atom_v).then(on_replica, on_error);
 }
 
 void gateway::on_node_status(const message<schema::NodeStatus>& status) {
@@ -138,7 +140,6 @@ void gateway::on_node_status(const message<schema::NodeStatus>& status) {
 
 info_sections gateway::info(arguments sections) const {
   info_text text{sections};
-  auto node = node_status_.latest(status_scope::brief);
   auto wants = [&](std::string_view section) { return redis::wants_section(sections, section); };
   auto usage = wants("server") || wants("cpu") || wants("memory") ? environment_->usage() : process_usage{};
   if (text.begin("Server")) {
@@ -177,10 +178,10 @@ info_sections gateway::info(arguments sections) const {
     text.line("acl_access_denied_cmd", access_.denials(denial::no_permission));
     text.line("synod_denied_without_login", access_.denials(denial::no_login));
     text.line("evicted_keys", 0); // A full store evicts nothing.
-    add_machine_counters(text, node);
+    add_machine_counters(text, node_status_.latest(status_scope::machine));
   }
   if (text.begin("Replication"))
-    add_replication(text, node.getHealth());
+    add_replication(text, node_status_.latest(status_scope::health).getHealth());
   if (text.begin("CPU")) {
     text.line("used_cpu_sys", seconds_text(usage.system_time));
     text.line("used_cpu_user", seconds_text(usage.user_time));

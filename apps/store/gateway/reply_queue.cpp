@@ -6,18 +6,18 @@
 
 namespace synod {
 
-void reply_queue::expect(kind what, route way, const gateway_command& command, arguments args, const client_state& client,
-                         client_state::time_point now) {
+reply_queue::entry& reply_queue::expect(kind what, route way, const gateway_command& command, arguments args,
+                                        const client_state& client, client_state::time_point now) {
   ++next_number_;
   ++in_flight_[static_cast<size_t>(way)];
-  entries_.emplace_back(entry{.what = what,
-                              .arguments_at = arguments_.end(),
-                              .way = way,
-                              .is_muted = client.is_muted(),
-                              .version = client.version,
-                              .command = &command,
-                              .since = now,
-                              .arguments_bytes = arguments_.push(args)});
+  return entries_.emplace_back(entry{.what = what,
+                                     .arguments_at = arguments_.end(),
+                                     .way = way,
+                                     .is_muted = client.is_muted(),
+                                     .version = client.version,
+                                     .command = &command,
+                                     .since = now,
+                                     .arguments_bytes = arguments_.push(args)});
 }
 
 reply_queue::entry* reply_queue::find_incomplete(uint64_t number) {

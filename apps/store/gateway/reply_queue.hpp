@@ -52,13 +52,14 @@ public:
     const gateway_command* command = nullptr;
     client_state::time_point since{};
     uint32_t arguments_bytes = 0;
+    size_t read_kind = 0; ///< in `quick_reads`, or 0
   };
 
   /// Returns the number of the next entry. Numbers are consecutive.
   uint64_t next_number() const { return next_number_; }
   /// Adds the entry of a submitted command.
-  void expect(kind what, route way, const gateway_command& command, arguments args, const client_state& client,
-              client_state::time_point now);
+  entry& expect(kind what, route way, const gateway_command& command, arguments args, const client_state& client,
+                client_state::time_point now);
   /// Returns the entry with this number, or null if it is complete.
   entry* find_incomplete(uint64_t number);
   /// Completes an entry of `expect`, and invalidates the reference.

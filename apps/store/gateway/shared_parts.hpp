@@ -26,6 +26,7 @@ struct gateway_profile {
   bool has_replica = false;                ///< on the same node
   bool can_watch = true;                   ///< the state machine has key versions
   bool may_block = false;                  ///< a read of the state machine may take seconds
+  bool has_readers = false;                ///< slow reads move to other threads
 };
 
 /// The gateway owns these parts, and lends them to each connection that it creates. No part sends a message or reads a clock.

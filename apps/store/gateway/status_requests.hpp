@@ -4,6 +4,7 @@
 #include "synod/messages/status.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <map>
 #include <optional>
@@ -12,9 +13,11 @@
 
 namespace synod {
 
+/// Each scope costs several times as much as the previous one.
 enum class status_scope : uint8_t {
-  brief, ///< the node's health, and the entries of the state machine
-  whole, ///< costs several times as much
+  health,  ///< of the node
+  machine, ///< also the entries of the state machine
+  whole,
 };
 
 /// A status that is already in flight may be older than a command, so the client waits for the next one.
@@ -43,8 +46,8 @@ public:
     if (is_in_flight() || queue_.empty())
       return std::nullopt;
     ++requested_;
-    scope_ = std::exchange(next_scope_, status_scope::brief);
-    if (scope_ == status_scope::brief)
+    scope_ = std::exchange(next_scope_, status_scope::health);
+    if (scope_ != status_scope::whole)
       return time_point::duration{0};
     auto send_at = std::max(next_request_, now);
     next_request_ = send_at + min_interval;
@@ -53,10 +56,8 @@ public:
   status_scope scope() const { return scope_; }
   bool is_in_flight() const { return requested_ > received_; }
   /// Accepts the reply to the request in flight. Returns the clients that should call `await` again.
-  std::vector<uint64_t> on_status(message<schema::NodeStatus> status) {
-    latest_ = std::move(status);
-    if (scope_ == status_scope::whole)
-      latest_whole_ = latest_;
+  std::vector<uint64_t> on_status(const message<schema::NodeStatus>& status) {
+    std::fill_n(latest_.begin(), std::to_underlying(scope_) + 1, status);
     ++received_;
     auto clients = queue_;
     std::erase_if(queue_, [this](uint64_t client) { return !awaited_.contains(client) || awaited_[client] <= received_; });
@@ -65,14 +66,14 @@ public:
 
   /// Returns the latest status of at least this scope, which is empty before the first one.
   schema::NodeStatus::Reader latest(status_scope needed = status_scope::whole) const {
-    auto& found = needed == status_scope::whole ? latest_whole_ : latest_;
+    auto& found = latest_[std::to_underlying(needed)];
     return found ? *found : schema::NodeStatus::Reader{};
   }
 
 private:
-  message<schema::NodeStatus> latest_, latest_whole_;
-  status_scope scope_ = status_scope::whole; // of the last request
-  status_scope next_scope_ = status_scope::brief;
+  std::array<message<schema::NodeStatus>, 3> latest_; // by scope
+  status_scope scope_ = status_scope::whole;          // of the last request
+  status_scope next_scope_ = status_scope::health;
   uint64_t requested_ = 0;
   uint64_t received_ = 0;
   time_point next_request_{};

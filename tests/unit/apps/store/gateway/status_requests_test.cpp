@@ -30,17 +30,17 @@ TEST_CASE("a brief status is requested at once, unless a waiting client needs th
     status->setNode(node);
     subject.on_status(status.finish());
   };
-  subject.await(1, status_scope::brief);
+  subject.await(1, status_scope::health);
   subject.await(2, status_scope::whole);
   REQUIRE(subject.next_request(now));
   CHECK(subject.scope() == status_scope::whole);
   answer("whole");
-  subject.await(3, status_scope::brief);
+  subject.await(3, status_scope::health);
   CHECK(subject.next_request(now)->count() == 0);
-  CHECK(subject.scope() == status_scope::brief);
+  CHECK(subject.scope() == status_scope::health);
   answer("brief");
   CHECK(std::string{subject.latest(status_scope::whole).getNode().cStr()} == "whole");
-  CHECK(std::string{subject.latest(status_scope::brief).getNode().cStr()} == "brief");
+  CHECK(std::string{subject.latest(status_scope::health).getNode().cStr()} == "brief");
 }
 
 } // namespace synod::status_requests_test
