@@ -72,6 +72,17 @@ def redis_server(directory):
     return link
 
 
+def valkey_program() -> str:
+    path = shutil.which("valkey-server") or shutil.which(os.path.join(ROOT, "build/servers/valkey/bin/valkey-server"))
+    if not path:
+        sys.exit("Valkey is missing: put valkey-server on the PATH, or run tests/tools/unpack-servers")
+    return path
+
+
+def valkey_version() -> str:
+    return subprocess.check_output([valkey_program(), "--version"], text=True).split("v=")[1].split()[0]
+
+
 def redis_cli(port, *words, prefix=()):
     return subprocess.run(
         [*prefix, "redis-cli", "-p", str(port), *words], capture_output=True, text=True, timeout=SECONDS_TO_START
@@ -87,15 +98,15 @@ def wait_until(holds, what):
     return result
 
 
-def start_redis(processes, replicas=0):
-    """Starts a Redis and its replicas, all of which sync each write. Returns the port of the master."""
+def start_redis(processes, replicas=0, server=None):
+    """Starts a Redis, or else `server`, and its replicas, all of which sync each write. Returns the port of the master."""
     ports = free_ports(1 + replicas)
     for port in ports:
         directory = os.path.join(processes.directory, "redis-%d" % port)
         os.mkdir(directory)
         processes.start(
             "redis-%d" % port,
-            redis_server(processes.directory),
+            server or redis_server(processes.directory),
             "--port",
             str(port),
             "--bind",

@@ -1,16 +1,14 @@
 """The servers of apps/compare/wide, and a client that is fast enough to keep them busy."""
 
 import dataclasses
-import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
 from typing import Self
 
-from common import EVERY_ROLE, ROOT, Processes, free_ports, redis_cli, start_synod, wait_until
+from common import EVERY_ROLE, Processes, free_ports, redis_cli, start_synod, valkey_program, wait_until
 from cluster import LONG_TIMEOUT, Client
 from wide_timing import Side, cpu_seconds, timed
 
@@ -78,17 +76,6 @@ def start_gateway(processes: Processes) -> Server:
     """Starts a gateway-only node, and a whole node that serves it."""
     cluster = start_synod(processes, [EVERY_ROLE, ["gateway"]], has_tls=False, tables=LONG_TIMEOUT)
     return Server("a gateway-only node", cluster.resp["n1"], [process.pid for process in cluster.processes.values()])
-
-
-def valkey_program() -> str:
-    path = shutil.which("valkey-server") or shutil.which(os.path.join(ROOT, "build/servers/valkey/bin/valkey-server"))
-    if not path:
-        sys.exit("Valkey is missing: put valkey-server on the PATH, or run tests/tools/unpack-servers")
-    return path
-
-
-def valkey_version() -> str:
-    return subprocess.check_output([valkey_program(), "--version"], text=True).split("v=")[1].split()[0]
 
 
 class Valkey(Server):

@@ -11,7 +11,7 @@ from collections.abc import Callable
 SIZES = ("small", "large")
 ROUND_CPU_SECONDS, MAX_ROUND_WALL_SECONDS = 0.025, 0.15
 
-# One side of a comparison. Performs a number of steps, and returns their cost in seconds.
+# A side of a comparison. Performs a number of steps, and returns their cost in seconds.
 Side = Callable[[int], float]
 
 
@@ -54,7 +54,7 @@ def calibrate(side: Side) -> int:
     steps = 1
     while True:
         share = share_of_round(steps)
-        if share > 0.3 and steps < 100:  # One stall of the disk would otherwise leave a cheap step without its pipeline.
+        if share > 0.3 and steps < 100:  # A stall of the disk would otherwise leave a cheap step without its pipeline.
             share = min(share, share_of_round(steps))
         if share > 0.3:
             return max(1, round(steps / share))
