@@ -82,8 +82,9 @@ void store_mark(const connection& in, std::string_view mark) {
     auto distance = end == rowids.end() ? max_distance : std::min(max_distance, (*end - rowid) / (end - first + 1));
     for (; first != end; ++first) {
       auto part = parts[static_cast<size_t>(first - rowids.begin())];
-      const std::array<value_view, 2> values{* first = rowid += distance,
-                                             std::span{reinterpret_cast<const uint8_t*>(part.data()), part.size()}};
+      rowid += distance;
+      *first = rowid;
+      const std::array<value_view, 2> values{rowid, std::span{reinterpret_cast<const uint8_t*>(part.data()), part.size()}};
       insert.run(values);
     }
   }
