@@ -267,8 +267,8 @@ void node_health::log_majority(bool has_quorum) {
 void node_health::on_readiness(const role_readiness& reported) {
   if (!role(reported.role))
     return events_.ignored("readiness", "no local role has that name", {{"role", reported.role}});
-  constexpr size_t max_reason_bytes = 200; // The text travels in each round, and reaches terminals.
-  probes_.on_readiness({reported.role, printable(reported.unready_reason, max_reason_bytes)});
+  constexpr size_t max_reason_characters = 200; // The text travels in each round, and reaches terminals.
+  probes_.on_readiness({reported.role, printable(reported.unready_reason, max_reason_characters)});
 }
 
 // The process announces its stop, or a peer passes such an announcement on.

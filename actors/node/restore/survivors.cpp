@@ -58,7 +58,8 @@ std::string remark_on(const unwrapped_command& command) {
 
 /// Returns the operation as its client has sent it. `unwrap` may be null.
 std::string text_of_operation(const operation& failed, decltype(machine_traits::unwrap) unwrap) {
-  constexpr size_t max_bytes = 200;
+  constexpr size_t max_characters = 200;
+  constexpr auto max_bytes = bytes_for_printable(max_characters);
   auto is_transaction = failed.what() == operation::kind::transaction;
   std::string text = is_transaction ? "MULTI" : "";
   for (size_t i = 0; i < (is_transaction ? failed.commands() : 1); ++i) {
@@ -72,7 +73,7 @@ std::string text_of_operation(const operation& failed, decltype(machine_traits::
       if (text.size() <= max_bytes)
         text.append(std::exchange(separator, " ")).append(word.substr(0, max_bytes + 1));
   }
-  return printable(text, max_bytes);
+  return printable(text, max_characters);
 }
 
 /// The steps of one restore.

@@ -4,10 +4,13 @@
 #include "synod/messages/batch.hpp"
 #include "synod/messages/operations.hpp"
 
+#include <kj/encoding.h>
 #include <spdlog/fmt/ranges.h>
 
 #include <cxxabi.h>
 
+#include <algorithm>
+#include <bit>
 #include <cctype>
 #include <cstdlib>
 #include <memory>
@@ -63,8 +66,8 @@ std::string command_text(const operation& performed) {
   auto limit = max_command_characters + (is_internal ? max_prefix_characters : 0);
   std::string words;
   for (auto word : performed.texts())
-    if (words.size() <= limit)
-      words.append(words.empty() ? "" : " ").append(word.substr(0, limit + 1));
+    if (words.size() <= bytes_for_printable(limit))
+      words.append(words.empty() ? "" : " ").append(word.substr(0, bytes_for_printable(limit)));
   return printable(words, limit);
 }
 
@@ -91,6 +94,8 @@ std::string reply_text(schema::Reply::Reader reply) {
   auto shown = [](auto bytes) {
     return printable({reinterpret_cast<const char*>(bytes.begin()), bytes.size()}, max_command_characters);
   };
+  if (reply.getShape() == schema::Reply::Shape::PACKED || reply.getShape() == schema::Reply::Shape::ENCODED)
+    return "a packed result";
   return reply.isStatus()    ? shown(reply.getStatus())
          : reply.isError()   ? shown(reply.getError())
          : reply.isBulk()    ? shown(reply.getBulk())
@@ -219,14 +224,33 @@ void with_element(const caf::message& content, auto use) {
       use(content.get_as<T>(i));
 }
 
+/// Control characters, line separators, and the characters that are invisible or change the direction of a text. The two
+/// joiners are missing, because Persian, Indic scripts and emoji need them.
+constexpr std::pair<char32_t, char32_t> escaped_ranges[] = {
+  {0, 0x1f},        {0x7f, 0x9f},     {0xad, 0xad},     {0x61c, 0x61c},   {0x200b, 0x200b},   {0x200e, 0x200f},
+  {0x2028, 0x202e}, {0x2060, 0x206f}, {0xfeff, 0xfeff}, {0xfff9, 0xffff}, {0xe0000, 0xe007f},
+};
+
+/// Returns the size of the first character, or 0 if it is no UTF-8 or must be escaped.
+size_t printable_bytes(std::string_view bytes) {
+  auto size = std::clamp<size_t>(static_cast<size_t>(std::countl_one(static_cast<unsigned char>(bytes[0]))), 1, bytes.size());
+  auto decoded = kj::encodeUtf32(kj::arrayPtr(bytes.data(), size));
+  auto has_character = [&](auto& range) { return range.first <= decoded[0] && decoded[0] <= range.second; };
+  return decoded.hadErrors || std::ranges::any_of(escaped_ranges, has_character) ? 0 : size;
+}
+
 } // namespace
 
 std::string printable(std::string_view bytes, size_t limit) {
   std::string text;
-  for (unsigned char byte : bytes) {
-    if (text.size() >= limit)
+  for (size_t characters = 0; !bytes.empty();) {
+    if (characters >= limit)
       return text + "…";
-    text += byte >= ' ' && byte < 0x7f ? std::string(1, static_cast<char>(byte)) : fmt::format("\\x{:02x}", byte);
+    auto size = bytes[0] >= ' ' && bytes[0] <= '~' ? 1 : printable_bytes(bytes);
+    auto shown = size > 0 ? std::string{bytes.substr(0, size)} : fmt::format("\\x{:02x}", static_cast<unsigned char>(bytes[0]));
+    characters += size > 0 ? 1 : shown.size();
+    text += shown;
+    bytes.remove_prefix(std::max<size_t>(size, 1));
   }
   return text;
 }

@@ -62,7 +62,12 @@ std::string with_short_ballots(const std::string& text, const Names* names) {
   return result;
 }
 
-/// Returns at most `limit` characters and an ellipsis. Escapes every byte that is not printable ASCII.
+/// Returns about `limit` characters at most, and an ellipsis. Keeps valid UTF-8. Escapes all other bytes, and those of control,
+/// direction and invisible characters, as in "\x1b".
 std::string printable(std::string_view bytes, size_t limit);
+/// Returns how many bytes of a text decide the result of `printable`. A caller may cut the others.
+constexpr size_t bytes_for_printable(size_t limit) {
+  return 4 * limit + 1;
+}
 
 } // namespace synod
