@@ -256,4 +256,9 @@ struct NodeStatus {
   preferredLeader @19 :Text; # according to the node's cluster file; empty: none; null without roles
   preferenceDelay @20 :Text; # why this node is preferred and does not take over, as in "lacks contact with a member"; may be empty
   raiseOutlook @21 :Text;    # when the version rises by itself, or why it does not; empty if it is the newest one
+  polled @22 :List(Polled);  # only from a node without roles: the nodes that have answered its latest poll
+  struct Polled {
+    node @0 :Text;
+    standing @1 :Standing;
+  }
 }

@@ -108,6 +108,10 @@ private:
 
   void finish_poll() {
     update_permission();
+    polled_.clear();
+    for (auto& [peer_name, answer] : answers_)
+      if (answer.hello)
+        polled_[peer_name] = answer.hello->getStanding();
     if (auto found = rule_.on_poll(std::exchange(answers_, {})); found && !awaits_disk()) {
       has_found_ = true;
       options_.service.report_status("the cluster is found");
@@ -168,6 +172,11 @@ private:
     auto names = built->initWaitsFor(static_cast<unsigned>(rule_.waits_for().size()));
     for (unsigned i = 0; i < names.size(); ++i)
       names.set(i, rule_.waits_for()[i]);
+    auto polled = built->initPolled(static_cast<unsigned>(polled_.size()));
+    for (unsigned i = 0; auto& [peer_name, standing] : polled_) {
+      polled[i].setNode(peer_name);
+      polled[i++].setStanding(standing);
+    }
     status_entries entries;
     entries.flag("ready", false, "Whether this node can serve reads now (/readyz)");
     entries.problem("waiting", true, "this node is " + rule_.reason());
@@ -185,6 +194,7 @@ private:
   admission& rule_ = options_.rule;
   std::map<std::string, connector_actor> connectors_; // by name
   admission::answers answers_;                        // of the poll in flight
+  std::map<std::string, schema::Standing> polled_;    // the answers to the previous poll
   backoff retry_{std::chrono::milliseconds{10}, std::chrono::milliseconds{250}};
   caf::actor_clock::time_point started_at_ = clock().now();
   caf::actor_clock::time_point logged_at_ = started_at_;
