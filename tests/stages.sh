@@ -143,7 +143,7 @@ stage_separate() {
 
 stage_web-ui() {
   local source=$PWD
-  build release synod-dev synod-node synod-ctl synod-sim find-mutants experiments && enter_npm_directory web_ui chromium || return
+  build release synod-dev synod-node synod-ctl synod-sim find-mutants experiments && enter_npm_directory web_ui chromium firefox-esr || return
   export SYNOD_BIN="$source/build/release/bin"
   node "$source/tests/web_ui/all.mjs" && node "$source/tests/web_ui/picture.mjs"
 }

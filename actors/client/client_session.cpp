@@ -2,6 +2,7 @@
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/actors/role/hosting/step_observer.hpp"
 
 #include <algorithm>
 #include <ranges>
@@ -213,6 +214,17 @@ std::optional<message<schema::Query>> client_session::next_query(time_point now)
 uint32_t client_session::query::first_awaited() const {
   auto found = std::ranges::find_if(submissions, [](auto& submitted) { return submitted.answered < submitted.operations; });
   return found == submissions.end() ? 0 : found->index;
+}
+
+void client_session::for_each_in_flight(const std::function<void(uint64_t, const command_id&)>& use) const {
+  for (auto cid = first_waiting_cid_; auto& sent : submissions_ | std::views::take(sent_submissions())) {
+    use(sent.origin.connection, {.sequence = session_, .number = cid});
+    cid += sent.operations - sent.answered;
+  }
+  for (auto& [number, query] : queries_)
+    for (auto& sent : query.submissions)
+      if (sent.answered < sent.operations)
+        use(sent.origin.connection, {.is_read = true, .sequence = number, .number = sent.index + sent.answered});
 }
 
 std::vector<uint64_t> client_session::readers() const {

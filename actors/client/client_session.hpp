@@ -18,6 +18,8 @@
 
 namespace synod {
 
+struct command_id;
+
 /// Identifies an operation. The recipient gets the ticket back with the reply.
 struct ticket {
   uint64_t connection = 0; ///< 0 if no connection waits for the reply
@@ -181,6 +183,8 @@ public:
   bool has_pending_reads() const { return !read_submissions_.empty() || !queries_.empty(); }
   /// Returns the `ticket::connection` of each sent, unanswered read, oldest first.
   std::vector<uint64_t> readers() const;
+  /// Calls `use` for each sent, unanswered submission, with its `ticket::connection` and its next operation.
+  void for_each_in_flight(const std::function<void(uint64_t connection, const command_id&)>& use) const;
   bool idle() const { return submissions_.empty() && !has_pending_reads(); }
   /// Returns the number of sent, unanswered operations, excluding reads.
   size_t in_flight() const { return next_cid_ - first_waiting_cid_; }

@@ -26,7 +26,8 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
     ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 40))
     ->capture_default_str();
   app.add_option("--nodes", nodes, "Number of acceptors (default: 3, 5 or 7, depending on the seed)")->check(CLI::Range(1, 7));
-  app.add_option("--clients", clients, "Number of clients (default: 1 to 12, depending on the seed)")->check(CLI::Range(1, 60));
+  app.add_option("--clients", clients, "Number of clients (default: 1 to 12, depending on the seed)")
+    ->check(CLI::Range(1u, run_options::max_clients));
   app
     .add_option(
       "--faults", faults,
@@ -88,8 +89,7 @@ caf::error parse_options(program_options& parsed, int argc, char** argv) {
     nodes = nodes > 0 ? nodes : 3;
     clients = clients > 0 ? clients : 2;
   }
-  options.draws_faults = faults.starts_with("all") || faults.starts_with('-');
-  if (auto problem = parse_faults(faults, options.faults))
+  if (auto problem = set_faults(options, faults))
     return invalid_input(*problem + "\nSee " + options.program + " --help.");
   for (auto& story : known_stories)
     if (story_name == "all" || story_name == story.name)

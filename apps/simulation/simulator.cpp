@@ -9,6 +9,7 @@
 #include "synod/apps/simulation/runs/shrink.hpp"
 #include "synod/apps/simulation/runs/sweep.hpp"
 #include "synod/apps/simulation/scenarios/scenario.hpp"
+#include "synod/apps/simulation/view/requested_run.hpp"
 #include "synod/apps/simulation/view/view.hpp"
 #include "synod/apps/web_ui/static_source.hpp"
 
@@ -123,7 +124,7 @@ int export_one(const run_options& options, const registry& known, const std::str
   }
   steps::recorder recorder;
   auto result = run(options, known, {.recorder = &recorder});
-  file << self_contained_html(recorder.to_json(command_line(options)));
+  file << self_contained_html(recorder.to_json(command_line(options)), parameters_json(options));
   file.close();
   if (!file) {
     std::perror(("error: cannot write " + path).c_str());

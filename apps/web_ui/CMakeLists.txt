@@ -4,8 +4,7 @@ synod_sources(synod_web_ui COLD *.cpp steps)
 synod_headers(synod_web_ui . with_web_ui.hpp)
 
 # Each file of the web UI becomes a string literal, so the programs need no files at run time.
-set(static_files index.html style.css cluster.js controls.js diagram.js health.js inspector.js main.js markup.js recording.js slots.js
-  sources.js story.js timeline.js tour.html tour.css tour.js tour_picture.js tour_runs.js tour_story.js)
+file(GLOB static_files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/static static/*.html static/*.css static/*.js)
 set(literals "")
 foreach(name IN LISTS static_files)
   file(READ static/${name} content)

@@ -4,48 +4,44 @@
 #include "synod/actors/role/hosting/step_observer.hpp"
 #include "synod/actors/transport/loop_scheduler.hpp"
 #include "synod/actors/transport/tcp.hpp"
-#include "synod/apps/web_ui/reply_text.hpp"
+#include "synod/apps/web_ui/steps/reply_text.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
 #include <poll.h>
 #include <unistd.h>
 
+#include <expected>
 #include <thread>
 
 namespace synod {
 
 namespace {
 
-constexpr size_t max_typed_command_bytes = 1000;
 constexpr size_t max_shown_reply_bytes = 64u << 10;
 constexpr std::chrono::milliseconds typed_command_timeout{15'000};
 
-/// Returns the reply as text, or the reason for its absence in parentheses.
-std::string await_reply(int socket) {
+/// Returns the first reply, or the start of a long one. The error says why there is none.
+std::expected<std::string, const char*> await_reply(int socket) {
   std::string received;
-  for (pollfd readable{socket, POLLIN, 0}; received.size() < max_shown_reply_bytes;) {
+  for (pollfd readable{socket, POLLIN, 0}; received.size() < max_shown_reply_bytes && !first_reply_as_text(received);) {
     char bytes[4096];
     if (::poll(&readable, 1, typed_command_timeout.count()) <= 0)
-      return "(no reply)";
+      return std::unexpected{"the web UI has stopped waiting"};
     auto size = ::read(socket, bytes, sizeof bytes);
     if (size <= 0)
-      return "(connection closed)";
-    if (auto reply = first_reply_as_text(received.append(bytes, static_cast<size_t>(size))))
-      return *reply;
+      return std::unexpected{"connection closed"};
+    received.append(bytes, static_cast<size_t>(size));
   }
-  return "(a long reply)";
+  return received;
 }
 
-/// Uses the Redis port like any other client, so the web UI gains no rights that the users file denies.
-std::string send_inline(const std::optional<endpoint>& to, const std::string& line) {
-  auto socket = to ? connect_to(*to, typed_command_timeout) : caf::sec::cannot_connect_to_node;
-  if (!socket)
-    return "(connection refused)";
-  ::send(*socket, line.data(), line.size(), MSG_NOSIGNAL);
-  auto reply = await_reply(*socket);
-  ::close(*socket);
-  return reply;
+/// Returns the address by which the gateway knows this client.
+std::string own_address(int socket) {
+  sockaddr_storage address{};
+  socklen_t size = sizeof address;
+  ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
+  return to_string(endpoint_of(address));
 }
 
 } // namespace
@@ -96,53 +92,71 @@ void dev_source::serve(const context& port, const http::request& received, const
 http::response dev_source::act(const std::string& action, const std::string& node, const std::string& command) {
   if (!config_->find(node) || (action != "send" && action != "stop" && action != "start"))
     return http::plain_response(400, "expected the action send, stop or start, and the name of a node");
-  if (action == "send"
-      && (command.find_first_not_of(" \t") == command.npos || command.size() > max_typed_command_bytes
-          || command.find_first_of("\r\n") != command.npos))
-    return http::plain_response(400, fmt::format("expected a command of one line and at most {} bytes", max_typed_command_bytes));
+  if (auto problem = action == "send" ? check_typed_command(command) : std::nullopt)
+    return http::plain_response(400, *problem);
   if (action == "send" && config_->resp_tls)
     return http::plain_response(400, "the Redis ports need TLS, so use redis-cli --tls");
   if ((action == "send" ? commands_ : switches_.size()) >= max_actions)
     return http::plain_response(429, "too many actions are in flight", "Retry-After: 1\r\n");
   recorder_.open_window();
-  if (action == "send") {
-    recorder_.note("client", fmt::format("client -> {}: {}", node, command.substr(0, 80)));
-    auto send = [this, node, command] {
-      auto reply = send_inline(controls_.clients_at(node, "resp"), command + "\r\n");
-      return fmt::format("client: {} returns {}", command.substr(0, 80), reply.substr(0, 200));
-    };
-    ++commands_;
-    run_in_thread("client", send, [this] { --commands_; });
-  } else if (switches_.emplace_back(node, action == "start"); switches_.size() == 1) {
+  if (action == "send")
+    return http::json_response(fmt::format(R"({{"frame":{}}})", send(node, command)));
+  switches_.emplace_back(node, action == "start");
+  if (switches_.size() == 1)
     switch_next_node();
-  }
   return http::json_response("{}");
 }
 
-void dev_source::switch_next_node() {
-  auto work = [this, next = switches_.front()] {
-    auto problem = controls_.set_running(next.first, next.second);
-    return problem ? text_of(problem) : "";
+/// Uses the Redis port like any other client, so the web UI gains no rights that the users file denies. Returns the number of the
+/// command's frame.
+uint64_t dev_source::send(const std::string& node, const std::string& command) {
+  auto sent = recorder_.on_client_send(node, command);
+  auto work = [this, node, sent, line = command + "\r\n"]() -> loop_result {
+    auto to = controls_.clients_at(node, "resp");
+    auto connected = to ? connect_to(*to, typed_command_timeout) : caf::sec::cannot_connect_to_node;
+    if (!connected)
+      return [this, sent] { recorder_.on_missing_reply(sent, "connection refused"); };
+    // The loop sends the command, so that the gateway cannot read it before the recorder watches.
+    loop_.post(loop_task{[self = shared_from_this(), sent, line, socket = *connected] {
+      self->recorder_.open_window();
+      self->recorder_.watch_client(sent, own_address(socket));
+      ::send(socket, line.data(), line.size(), MSG_NOSIGNAL);
+    }});
+    return [this, sent, socket = *connected, reply = await_reply(*connected)] {
+      ::close(socket);
+      reply ? recorder_.on_client_reply(sent, *reply) : recorder_.on_missing_reply(sent, reply.error());
+    };
   };
-  run_in_thread("failure", work, [this] {
+  ++commands_;
+  run_in_thread(work, [this] { --commands_; });
+  return sent;
+}
+
+void dev_source::switch_next_node() {
+  auto work = [this, next = switches_.front()]() -> loop_result {
+    return [this, problem = controls_.set_running(next.first, next.second)] {
+      if (problem)
+        recorder_.note("failure", text_of(problem));
+    };
+  };
+  run_in_thread(work, [this] {
     switches_.pop_front();
     if (!switches_.empty())
       switch_next_node();
   });
 }
 
-/// Records the result of `work`, unless it is empty. Calls `then` in the loop.
-void dev_source::run_in_thread(const char* kind, std::function<std::string()> work, const std::function<void()>& then) try {
-  std::thread{[self = shared_from_this(), kind, work = std::move(work), then] {
-    self->loop_.post(loop_task{[self, kind, then, result = work()] {
-      if (!result.empty())
-        self->recorder_.note(kind, result);
-      then();
+/// Calls the result of `work` in the loop, and then `finish`.
+void dev_source::run_in_thread(std::function<loop_result()> work, const std::function<void()>& finish) try {
+  std::thread{[self = shared_from_this(), work = std::move(work), finish] {
+    self->loop_.post(loop_task{[self, finish, record = work()] {
+      record();
+      finish();
     }});
   }}.detach();
 } catch (const std::system_error& failure) {
   recorder_.note("failure", std::string{"cannot start a thread: "} + failure.what());
-  then();
+  finish();
 }
 
 } // namespace synod

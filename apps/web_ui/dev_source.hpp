@@ -34,9 +34,12 @@ public:
   void on_tick(const context& port) override;
 
 private:
+  using loop_result = std::function<void()>;
+
   http::response act(const std::string& action, const std::string& node, const std::string& command);
+  uint64_t send(const std::string& node, const std::string& command);
   void switch_next_node();
-  void run_in_thread(const char* kind, std::function<std::string()> work, const std::function<void()>& then);
+  void run_in_thread(std::function<loop_result()> work, const std::function<void()>& finish);
 
   loop_scheduler& loop_;
   cluster_controls controls_;

@@ -1,6 +1,7 @@
 #include "synod/apps/web_ui/health_source.hpp"
 
 #include "synod/apps/web_ui/status_json.hpp"
+#include "synod/messages/facts.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -20,6 +21,27 @@ std::optional<uint64_t> number_parameter(const http::request& received, const ch
   return parsed == end && failure == std::errc{} ? std::optional{number} : std::nullopt;
 }
 
+std::string summary_of(schema::Health::Reader health) {
+  auto summary =
+    fmt::format("{} {} {}", health.getLeader().cStr(), health.getFailuresTolerated(), why_unready(health, true).empty());
+  for (auto voter : health.getVoters())
+    summary += fmt::format(" {}", voter);
+  return summary;
+}
+
+bool is_out_of_service(const node_report& report) {
+  return !report.status || !why_unready(report.status->getHealth(), true).empty();
+}
+
+/// Until its links are open, a node that has just started would record an outage of all other nodes.
+bool may_be_connecting(reports_ref reports, const std::string& name) {
+  auto is_starting = [&](auto& report) {
+    return report.node.name == name && report.status && report.status->getUptimeMs() < connected_after_ms;
+  };
+  auto is_unreached = [](auto& report) { return !report.status; };
+  return std::ranges::any_of(reports, is_starting) && std::ranges::any_of(reports, is_unreached);
+}
+
 } // namespace
 
 health_source::health_source(std::shared_ptr<const cluster> config, steps::limits bounds)
@@ -29,7 +51,8 @@ health_source::health_source(std::shared_ptr<const cluster> config, steps::limit
 
 std::string health_source::about() const {
   auto started = std::chrono::system_clock::now().time_since_epoch() - elapsed();
-  return fmt::format(R"({{"kind":"node","started_ms":{}}})", started / std::chrono::milliseconds{1});
+  return fmt::format(R"({{"kind":"node","started_ms":{},"elapsed_us":{}}})", started / std::chrono::milliseconds{1},
+                     elapsed() / std::chrono::microseconds{1});
 }
 
 void health_source::serve(const context& port, const http::request& received, const responder& respond) {
@@ -43,18 +66,38 @@ void health_source::serve(const context& port, const http::request& received, co
 }
 
 void health_source::on_tick(const context& port) {
+  watch_own_health(port);
   if (elapsed() < viewed_until_)
     sample(port);
+  else if (needs_sample_)
+    sample(port, unviewed_interval);
 }
 
-void health_source::sample(const context& port) {
-  if (!next_sample_ || elapsed() < *next_sample_ || port.nodes.empty())
+void health_source::watch_own_health(const context& port) {
+  if (port.nodes.empty() || !port.nodes.begin()->second || !watched_at_ || elapsed() < *watched_at_ + sample_interval)
     return;
-  next_sample_.reset();
-  ask_members(port, std::nullopt, [this, next = elapsed() + sample_interval](auto& reports) {
-    next_sample_ = next;
-    recorder_.set_health(health_json(reports, *config_));
-  });
+  watched_at_.reset();
+  auto finish = [this, start = elapsed()](const std::string& summary) {
+    watched_at_ = start;
+    needs_sample_ |= std::exchange(own_health_, summary) != summary;
+  };
+  port.self.request(port.nodes.begin()->second, answer_timeout, health_atom_v)
+    .then([finish](const message<schema::Health>& health) { finish(summary_of(*health)); },
+          [finish](const caf::error&) { finish(""); });
+}
+
+void health_source::sample(const context& port, std::chrono::seconds interval) {
+  if (!sampled_at_ || elapsed() < *sampled_at_ + interval || port.nodes.empty())
+    return;
+  sampled_at_.reset();
+  needs_sample_ = false;
+  ask_members(port, std::nullopt,
+              [this, start = elapsed(), own = port.nodes.size() == 1 ? port.nodes.begin()->first : ""](auto& reports) {
+                sampled_at_ = start;
+                needs_sample_ |= std::ranges::any_of(reports, is_out_of_service);
+                if (!may_be_connecting(reports, own))
+                  recorder_.set_health(health_json(reports, *config_, own));
+              });
 }
 
 void health_source::serve_history(const context& port, std::optional<uint64_t> slot, const responder& respond) {

@@ -14,12 +14,16 @@ namespace synod {
 /// Asks all members for their status, and keeps the samples as frames. It also asks them for the history of a slot. The data
 /// has no keys or values.
 ///
-/// Bounds: one sample in each `sample_interval`, and only while somebody has the web UI open; `max_samples` of them are kept. At
-/// most `max_histories` slots are asked for at a time; further requests get the status 429.
+/// An operator opens the web UI after an alert, so an outage is sampled also without a viewer. The health of the own node reveals
+/// its start at no cost for the network. A healthy cluster without a viewer is not sampled.
+///
+/// Bounds: one sample in each `sample_interval`, or in each `unviewed_interval` without a viewer; `max_samples` of them are kept.
+/// At most `max_histories` slots are asked for at a time; further requests get the status 429.
 class health_source : public static_source {
 public:
   static constexpr std::chrono::seconds sample_interval{1};
-  static constexpr std::chrono::seconds idle_time{10}; ///< without a request; then sampling stops
+  static constexpr std::chrono::seconds unviewed_interval{2};
+  static constexpr std::chrono::seconds idle_time{10}; ///< without a request; then the viewer has left
   static constexpr auto answer_timeout = timing::status_timeout + std::chrono::milliseconds{500};
   static constexpr size_t max_samples = 3600;
   static constexpr size_t max_histories = 4;
@@ -34,7 +38,7 @@ public:
 protected:
   /// Returns the time since the start of the web UI.
   std::chrono::nanoseconds elapsed() const { return std::chrono::steady_clock::now() - started_at_; }
-  void sample(const context& port);
+  void sample(const context& port, std::chrono::seconds interval = sample_interval);
 
   std::shared_ptr<const cluster> config_;
   steps::recorder recorder_;
@@ -42,14 +46,18 @@ protected:
 private:
   using reports_handler = std::function<void(const std::vector<node_report>&)>;
 
+  void watch_own_health(const context& port);
   void serve_history(const context& port, std::optional<uint64_t> slot, const responder& respond);
   void ask_members(const context& port, std::optional<uint64_t> slot, const reports_handler& then) const;
   std::vector<node_report> reports_of(const std::vector<message<schema::NodeStatus>>& answers) const;
 
   std::chrono::steady_clock::time_point started_at_ = std::chrono::steady_clock::now();
   std::chrono::nanoseconds viewed_until_{0};
-  std::optional<std::chrono::nanoseconds> next_sample_{0}; // `nullopt` while a sample is in flight
-  size_t histories_ = 0;                                   // in flight
+  std::optional<std::chrono::nanoseconds> sampled_at_ = -unviewed_interval; // `nullopt` while a sample is in flight
+  std::optional<std::chrono::nanoseconds> watched_at_ = -sample_interval;   // likewise for the own node's health
+  std::string own_health_;                                                  // its parts that an outage changes
+  bool needs_sample_ = false; // that health has changed, or the latest sample shows an outage
+  size_t histories_ = 0;      // in flight
 };
 
 } // namespace synod

@@ -45,7 +45,7 @@ std::string without_tags(std::string_view json) {
 std::string as_one_file(bool is_tour, std::string_view data) {
   std::string modules, styles;
   for (auto [name, content] : static_files()) {
-    if (name.starts_with("tour") != is_tour && name != "markup.js" && name != "style.css")
+    if (name.starts_with("tour") != is_tour && name != "markup.js" && name != "theme.js" && name != "style.css")
       continue;
     if (name.ends_with(".js"))
       modules += fmt::format(R"({}"{}":"{}")", modules.empty() ? "" : ",", name, data_address(content));
@@ -88,9 +88,11 @@ std::optional<http::response> static_source::file(std::string_view path) const {
                         .content_type = path.ends_with(".css") ? "text/css; charset=utf-8" : "text/javascript; charset=utf-8"};
 }
 
-std::string self_contained_html(std::string_view recording) {
-  return as_one_file(false,
-                     fmt::format("<script type=\"application/json\" id=\"recording\">{}</script>\n", without_tags(recording)));
+std::string self_contained_html(std::string_view recording, std::string_view run) {
+  auto element = [](const char* id, std::string_view json) {
+    return fmt::format("<script type=\"application/json\" id=\"{}\">{}</script>\n", id, without_tags(json));
+  };
+  return as_one_file(false, element("run", run) + element("recording", recording));
 }
 
 } // namespace synod

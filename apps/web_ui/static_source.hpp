@@ -11,8 +11,8 @@ public:
   std::optional<http::response> file(std::string_view path) const override;
 };
 
-/// Returns one HTML file that contains the web UI and `recording`, which is a result of `recorder::to_json`. The file loads
-/// nothing from the network.
-std::string self_contained_html(std::string_view recording);
+/// Returns one HTML file that contains the web UI and `recording`, which is a result of `recorder::to_json`. `run` is a JSON
+/// object with the run's scenario and seed. The file loads nothing from the network.
+std::string self_contained_html(std::string_view recording, std::string_view run);
 
 } // namespace synod

@@ -27,8 +27,23 @@ json writes_of(schema::Histogram::Reader times) {
   return {{"us", times.getSumNs() / 1000}, {"buckets", counts}};
 }
 
+/// A waiting node has no links, so it cannot ask for a status. Its polls show which other nodes wait too, and which ones run.
+std::string_view state_of(const std::string& name, reports_ref reports) {
+  for (auto& report : reports)
+    if (report.status && report.node.name == name)
+      return report.status->getStanding() == schema::Standing::RUNNING ? "up" : "waiting";
+  for (auto& report : reports)
+    for (auto polled : report.status->getPolled())
+      if (polled.getNode() == name.c_str())
+        return polled.getStanding() == schema::Standing::RUNNING ? "unknown" : "waiting";
+  return "down";
+}
+
 json node_json(const node_report& from, reports_ref reports) {
-  json node{{"name", from.node.name}, {"roles", from.node.roles}, {"reached", static_cast<bool>(from.status)}};
+  json node{{"name", from.node.name},
+            {"roles", from.node.roles},
+            {"reached", static_cast<bool>(from.status)},
+            {"state", state_of(from.node.name, reports)}};
   if (!from.status)
     return node;
   auto health = from.status->getHealth();
@@ -53,13 +68,13 @@ json node_json(const node_report& from, reports_ref reports) {
 
 } // namespace
 
-std::string health_json(reports_ref reports, const cluster& config) {
-  json sample{{"nodes", json::array()}, {"problems", json::array()}, {"bounds_us", latency_histogram::bounds_us}};
+std::string health_json(reports_ref reports, const cluster& config, const std::string& own) {
+  json sample{{"own", own}, {"nodes", json::array()}, {"problems", json::array()}, {"bounds_us", latency_histogram::bounds_us}};
   for (auto& report : reports)
     sample["nodes"].push_back(node_json(report, reports));
   for (auto& [code, node, text, peer, is_consequence] :
        problems_of(reports, static_cast<uint64_t>(config.options_of("replica").number("window"))))
-    if (!is_consequence)
+    if (!is_consequence && (code != "not-reached" || state_of(node, reports) == "down"))
       sample["problems"].push_back({{"code", code}, {"node", node}, {"text", text}});
   if (auto count = failures_tolerated(reports))
     sample["tolerated"] = *count;

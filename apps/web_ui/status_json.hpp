@@ -5,8 +5,8 @@
 
 namespace synod {
 
-/// Returns a sample for `recorder::set_health`. `config` provides the WINDOW.
-std::string health_json(reports_ref reports, const cluster& config);
+/// Returns a sample for `recorder::set_health`. `config` provides the WINDOW. `own` names the node that has asked, if any.
+std::string health_json(reports_ref reports, const cluster& config, const std::string& own = "");
 
 /// Returns the history of a slot. It names commands, but no keys or values.
 std::string slot_json(uint64_t slot, reports_ref reports);

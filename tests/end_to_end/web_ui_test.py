@@ -99,7 +99,7 @@ def test_writes_survive_stops_and_starts(page):
     starts = itertools.count(1)
     page.wait_for_record("node c starts three times", lambda frame: frame["kind"] == "node starts" and next(starts) == 3)
     page.request("act", "POST", action="send", node="c", argument="PING")  # The command waits for the end of that start.
-    page.wait_for_record("the node has started", lambda frame: frame.get("text") == "client: PING returns PONG")
+    page.wait_for_record("the node has started", lambda frame: (frame["kind"], frame.get("text")) == ("client receives", "PONG"))
     for port in page.resp.values():
         assert 0 <= int(Client(port, 30).retry("GET", "n")) - counts["acknowledged"] <= counts["unknown"], (
             "a write is lost: %s" % counts

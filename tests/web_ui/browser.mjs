@@ -8,13 +8,20 @@ import { resolve } from "node:path";
 
 const installed = createRequire(resolve("package.json")),
   { chromium } = installed("playwright-core");
-const executablePath = spawnSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).stdout.trim();
-const pathOf = (program) => (program.startsWith("redis") ? program : resolve(process.env.SYNOD_BIN, program));
+const find = (program) => spawnSync("sh", ["-c", `command -v ${program}`], { encoding: "utf8" }).stdout.trim();
+const pathOf = (program) => (/^(redis|openssl)/.test(program) ? program : resolve(process.env.SYNOD_BIN, program));
 const running = new Set();
 process.on("exit", () => running.forEach((child) => child.kill("SIGKILL")));
 
-export const browser = await chromium.launch({ executablePath, args: ["--disable-background-networking"] });
-export const run = (program, ...options) => spawnSync(pathOf(program), options, { encoding: "utf8" });
+export const browser = await chromium.launch({ executablePath: find("chromium"), args: ["--disable-background-networking"] });
+/** Returns a browser of Puppeteer, because Playwright needs a patched Firefox. */
+export const launchFirefox = () =>
+  installed("puppeteer-core").launch({ browser: "firefox", executablePath: find("firefox-esr") });
+/** The last argument may be an object with the program's `input`. */
+export function run(program, ...words) {
+  const options = typeof words.at(-1) === "object" ? words.pop() : {};
+  return spawnSync(pathOf(program), words, { encoding: "utf8", ...options });
+}
 
 /** Starts a program, and waits until its output matches. Returns the match and a function that stops the program. */
 export async function start(program, options, ready) {
@@ -37,8 +44,8 @@ export async function start(program, options, ready) {
 export const startDev = (port, ...more) => start("synod-dev", [`--resp-port=${port + 1}`, ...more], /at work: (\S+)[^]*Ctrl-C/);
 export const redis = (port, ...command) => run("redis-cli", "-p", port, ...command).stdout.trim();
 
-/** Returns the first of ten free ports. They lie below those of the other tests and of outgoing connections. */
-export async function freePorts() {
+/** Returns the first of some free ports. They lie below those of the other tests and of outgoing connections. */
+export async function freePorts(count = 10) {
   const isFree = (port) =>
     new Promise((done) => {
       const server = createServer()
@@ -46,7 +53,7 @@ export async function freePorts() {
         .listen(port, "127.0.0.1", () => server.close(() => done(true)));
     });
   for (let first = 8000; ; first += 10)
-    if ((await Promise.all(Array.from({ length: 10 }, (_, i) => isFree(first + i)))).every(Boolean)) return first;
+    if ((await Promise.all(Array.from({ length: count }, (_, i) => isFree(first + i)))).every(Boolean)) return first;
 }
 
 /** Calls `use` with a page, and takes a screenshot. Fails on any error of the web UI, and on any request to another address. */
@@ -79,6 +86,22 @@ export async function withPage(name, address, use, options = {}) {
   }
 }
 
+/** Like `withPage`, for a new process of `synod-sim --view`. */
+export async function withView(name, fragment, use, { program = "synod-sim", words = [], ...options } = {}) {
+  const server = await start(program, [...words, "--view", "--http-port=0"], /http:\S+/);
+  await withPage(name, `${server.match[0]}/${fragment}`, use, options).finally(async () => assert.equal(await server.stop(), 0));
+}
+
+/** Like `withPage`, for a new process of synod-dev. `use` also gets the web UI's port, which the Redis ports follow. */
+export async function withDev(name, use, { words = [], ...options } = {}) {
+  const port = await freePorts(),
+    dev = await startDev(port, ...words);
+  assert.equal(redis(port + 1, "GET", "nothing"), ""); // The first election is over.
+  await withPage(name, `${dev.match[1]}/`, (page) => use(page, port), options).finally(async () =>
+    assert.equal(await dev.stop(), 0),
+  );
+}
+
 export const headline = (page) => page.textContent("main:visible h1");
 export const awaitText = (page, selector, expected) => page.locator(selector).filter({ hasText: expected }).first().waitFor();
 export const awaitHeadline = (page, expected) => awaitText(page, "main:visible h1", expected);
@@ -88,12 +111,16 @@ export async function pressUntil(page, key, expected) {
   assert.match(await headline(page), expected);
 }
 
-/** Lets a page that is playing go on. */
-export const playUntil = (page, expected) =>
-  page.waitForFunction(
-    (pattern) => RegExp(pattern).test(document.querySelector("#story h1").textContent) || void window.playStep?.(),
-    expected.source,
-  );
+/** Lets a page that is playing go on up to a headline. Returns all headlines on the way. */
+export async function playUntil(page, expected) {
+  await page.evaluate(() => (window.played = []));
+  await page.waitForFunction((pattern) => {
+    const text = document.querySelector("#story h1").textContent;
+    if (window.played.at(-1) !== text) window.played.push(text);
+    return RegExp(pattern).test(text) || void window.playStep?.();
+  }, expected.source);
+  return page.evaluate(() => window.played);
+}
 
 /** Clicks a button or a link of the panel that a button of the header opens. */
 export async function choose(page, panel, selector) {
@@ -101,11 +128,21 @@ export async function choose(page, panel, selector) {
   await page.locator(":popover-open").locator(selector).click();
 }
 
-export async function sendCommand(page, node, command) {
+export async function act(page, action, expected) {
+  await choose(page, "Commands and faults", `[data-act^="${action}"]`);
+  await awaitHeadline(page, expected);
+}
+
+export async function submitCommand(page, node, command) {
   await page.getByRole("button", { name: "Commands and faults" }).click();
   await page.selectOption("#command select", node);
   await page.fill("#command input", command);
   await page.keyboard.press("Enter");
+}
+
+export async function sendCommand(page, node, command) {
+  await submitCommand(page, node, command);
+  await page.locator("#actions").waitFor({ state: "hidden" });
 }
 
 /** Returns the median time of 40 key presses in milliseconds, including the layout and the next frame. */
@@ -134,13 +171,14 @@ export async function assertAccessible(page) {
   );
 }
 
-/** Goes forward by some steps. Fails if two labels of the pictures overlap at one of them. */
+/** Goes forward by some steps, or stays for 0. Fails if two labels of the pictures overlap at one of them. */
 export const assertLegible = async (page, steps) =>
   assert.deepEqual(
     await page.evaluate((count) => {
       const problems = new Set(),
         lineGap = 3.5; // The box of a text is higher than its letters.
-      for (let step = 0; step < count; step++, dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowRight" }))) {
+      for (let step = 0; step <= count; step++) {
+        if (step > 0) dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowRight" }));
         const labels = [...document.querySelectorAll("main svg text")]
           .map((label) => [label.textContent, label.getBoundingClientRect()])
           .filter(([, box]) => box.width);

@@ -1,6 +1,6 @@
-// Uses the pages of synod-dev and synod-node in Chromium, as a person would.
+// Uses the pages of synod-dev in Chromium, as a person would.
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { test } from "node:test";
 import {
   assertAccessible,
@@ -18,17 +18,9 @@ import {
   start,
   startDev,
   stepTime,
+  withDev,
   withPage,
 } from "./browser.mjs";
-
-async function withDev(name, use, options) {
-  const port = await freePorts(),
-    dev = await startDev(port);
-  assert.equal(redis(port + 1, "GET", "nothing"), ""); // The first election is over.
-  await withPage(name, `${dev.match[1]}/`, (page) => use(page, port), options).finally(async () =>
-    assert.equal(await dev.stop(), 0),
-  );
-}
 
 /** Presses Live until the text of an element matches. */
 const awaitLive = (page, id, expected) =>
@@ -56,7 +48,7 @@ test("synod-dev opens on its first election, and follows commands to their repli
     await assertAccessible(page);
     await sendCommand(page, "c", "GET greeting");
     await awaitHeadline(page, /sends GET greeting/);
-    await playUntil(page, /GET greeting returns <i>hello<\/i>/);
+    await playUntil(page, /GET greeting returns “<i>hello<\/i>”/);
     await page.goto(new URL("/", page.url()).href); // After a write, the web UI opens on the present.
     await awaitText(page, "#slots", /greeting = <i>hello/);
   }));
@@ -185,44 +177,4 @@ test("the web UI shows a lost connection, and then the next process", async () =
     await awaitText(page, "#cluster", "Acceptor a runs");
     assert.equal(await page.textContent("#notice"), "");
   }).finally(() => Promise.all([first.stop(), second?.stop()]));
-});
-
-test("synod-node shows the health of all nodes and a slot's history, but no keys and no controls", async () => {
-  const port = await freePorts(),
-    directory = mkdtempSync("nodes-"),
-    names = ["a", "b", "c"];
-  writeFileSync(
-    `${directory}/cluster.conf`,
-    `cluster = "test"\nauto-bootstrap = true\n${names
-      .map(
-        (name, i) => `[[node]]\nname = "${name}"\naddress = "127.0.0.1:${port + i}"
-resp = "127.0.0.1:${port + 3 + i}"\nhttp = "127.0.0.1:${port + 6 + i}"\nroles = ["replica", "leader", "acceptor", "gateway"]\n`,
-      )
-      .join("")}`,
-  );
-  const nodes = await Promise.all(
-    names.map((name) =>
-      start(
-        "synod-node",
-        [`--config-file=${directory}/cluster.conf`, `--node=${name}`, `--data-dir=${directory}/${name}`],
-        /ready node/,
-      ),
-    ),
-  );
-  await withPage("node", `http://127.0.0.1:${port + 6}/`, async (page) => {
-    await awaitHeadline(page, /is healthy/);
-    assert.equal(redis(port + 4, "SET", "secret-key", "secret-value"), "OK");
-    const status = JSON.parse(run("synod-ctl", `--config-file=${directory}/cluster.conf`, "--json", "status").stdout);
-    await page.fill("#lookup input", String(status[1].roles.replica.slot_out - 1));
-    await page.keyboard.press("Enter");
-    await awaitText(page, "#inspector", /Chosen under \d+[abc]: SET[^]*Acceptor [abc]: accepts[^]*Replica b: performs/);
-    assert.doesNotMatch(await page.content(), /secret-(key|value)/);
-    assert.equal(await page.locator("[data-act]:visible, [data-tab]:visible, .main-action:visible").count(), 0);
-    nodes[2].signal("SIGSTOP");
-    await awaitText(page, ".problems", /Node c at .* is unreachable/);
-    await awaitHeadline(page, /cannot lose another node/);
-  }).finally(async () => {
-    await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
-    rmSync(directory, { recursive: true });
-  });
 });

@@ -16,6 +16,7 @@ const scenario = (name) => [`--scenario=${name}`, "--seed=1"];
 
 test("a write is accepted, durable, chosen, performed and answered", () =>
   withExport("write", scenario("first-write"), async (page) => {
+    assert.equal(await page.title(), "A first write – Synod");
     for (const expected of [
       /sends SET greeting hello/,
       /proposes SET/,
@@ -33,7 +34,7 @@ test("a forged p1b leads to a second chosen value, and to the broken invariant",
     "forgery",
     ["sim", "secretive", ...scenario("chosen-value-stays-chosen")],
     async (page) => {
-      for (const expected of [/C2/, /chosen a second time/, /forged p1b from acceptor/])
+      for (const expected of [/C2/, /chosen a second time/, /breaks A5/, /breaks C2/, /forged p1b from acceptor/])
         await pressUntil(page, "ArrowLeft", expected);
     },
     { program: "experiments" },
@@ -132,7 +133,7 @@ for (const [seed, nodes] of [
   [2, 3],
   [3, 7],
 ])
-  test(`steps of all kinds have a sentence, with ${nodes} acceptors`, (context) =>
+  test(`steps of all kinds have a sentence that accuses no role, with ${nodes} acceptors`, (context) =>
     withExport(`nodes-${nodes}`, [`--seed=${seed}`, `--nodes=${nodes}`], async (page) => {
       const bad = await page.evaluate(async () => {
         const { frames, moveTo } = await import("recording.js"),
@@ -140,7 +141,9 @@ for (const [seed, nodes] of [
           { assessment } = await import("health.js");
         const textOf = ({ index, sample }) => moveTo(index) ?? (sample ? assessment() : story()).text;
         return frames
-          .filter((frame) => /undefined|null|NaN|\[object|<h1>\s*</.test(textOf(frame)))
+          .filter((frame) =>
+            /undefined|null|NaN|\[object|<h1>\s*<\/|a bug|breaks|is broken|twice,|ignores it/.test(textOf(frame)),
+          )
           .slice(0, 3)
           .map(textOf);
       });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
-  assertAccessible,
+  act,
   awaitHeadline,
   awaitText,
   choose,
@@ -14,20 +14,10 @@ import {
   sendCommand,
   start,
   withPage,
+  withView,
 } from "./browser.mjs";
 
-const serve = (port, program = "synod-sim", options = []) =>
-  start(program, [...options, "--view", `--http-port=${port}`], /http:\S+/);
-
-async function withView(name, fragment, use, ...program) {
-  const server = await serve(0, ...program);
-  await withPage(name, `${server.match[0]}/${fragment}`, use).finally(async () => assert.equal(await server.stop(), 0));
-}
-
-async function act(page, action, expected) {
-  await choose(page, "Commands and faults", `[data-act^="${action}"]`);
-  await awaitHeadline(page, expected);
-}
+const serve = (port) => start("synod-sim", ["--view", `--http-port=${port}`], /http:\S+/);
 
 test("a write waits while two nodes are frozen, and is chosen when one resumes", () =>
   withView("sandbox", "", async (page) => {
@@ -45,23 +35,10 @@ test("a write waits while two nodes are frozen, and is chosen when one resumes",
     await pressUntil(page, "ArrowRight", /returns OK/);
   }));
 
-test("the story distinguishes values from errors, and shortens commands", () =>
-  withView("replies", "", async (page) => {
-    for (const [command, expected] of [
-      ["ECHO ERROR", /returns ERROR\.$/],
-      ["LPUSH started x", /returns the error WRONGTYPE/],
-      ['ECHO ""', /returns an empty string/],
-      [`GET ${"é".repeat(50)}`, /^GET .{36}… returns \(nil\)/],
-    ]) {
-      await sendCommand(page, "a", command);
-      await awaitHeadline(page, /sends .{1,41} to node/);
-      await pressUntil(page, "ArrowRight", expected);
-    }
-  }));
-
 test("the viewer kills and restarts a node, cuts a link and slows a disk", () =>
   withView("faults", "#scenario=sandbox&nodes=5", async (page) => {
-    await act(page, "kill:a", /Node a is killed while it leads/);
+    await page.getByRole("button", { name: "Kill node a" }).click();
+    await awaitHeadline(page, /Node a is killed while it leads/);
     await pressUntil(page, "Shift+ArrowRight", /wins the election/);
     await act(page, "wait", /has run up to here/);
     await act(page, "start:a", /Node a restarts/);
@@ -115,7 +92,12 @@ test("the menu offers the stories", () =>
       ["Duelling leaders", /starts an election/, /starts an election/, /refuses ballot/, /preempted|passive/],
       ["A value survives", /loses its power/, /wins/, /is chosen/],
       ["A replica catches up", /restarts/, /performs slots/],
-      ["Two replicas propose", /proposes APPEND word \w+ for slot 5\.$/, /for slot 5 too/, /for slot 6/],
+      [
+        "Two replicas propose",
+        /proposes APPEND word \w+ for slot \d+\.$/,
+        /APPEND word \w+ for slot \d+ too/,
+        /APPEND word \w+ for slot \d+\.$/,
+      ],
     ]) {
       await choose(page, "Scenarios", `a:has-text("${title}")`);
       await awaitText(page, "#source", title);
@@ -130,22 +112,71 @@ test("the menu offers the stories", () =>
     await page.getByRole("button", { name: "Scenarios" }).click();
   }));
 
-test("each mutant breaks its invariant, and the real role does not", () =>
-  withView("mutants", "", async (page) => {
-    for (const [mutant, invariant] of [
-      ["forgets-ballot", "A1"],
-      ["commander-minority", "R1"],
-      ["ignores-adopted", "C2"],
-    ]) {
-      await choose(page, "Try to break it", `[title="Show ${mutant}"]`);
-      await awaitHeadline(page, `“${invariant}” fails`);
-      await page.screenshot({ path: `${mutant}.png` });
-      await choose(page, "Try to break it", `[title="Switch ${mutant}"]`);
-      await awaitText(page, "#verdict", "No invariant is broken");
-    }
-    await page.getByRole("button", { name: "Try to break it" }).click();
-    await assertAccessible(page);
+test("dropping a message that has waited at a frozen node changes no earlier step", () =>
+  withView("frozen-drop", "", async (page) => {
+    const earlierSteps = () =>
+      page.evaluate(async () => {
+        const { frames, present } = await import("./recording.js");
+        return frames.slice(0, present().index).map(({ kind, t, to, text }) => [kind, t, to, text].join());
+      });
+    await act(page, "freeze:b", /Node b freezes/);
+    await act(page, "freeze:c", /Node c freezes/);
+    await sendCommand(page, "a", "SET k v");
+    await pressUntil(page, "ArrowRight", /b and c are frozen/);
+    await act(page, "resume:b", /Node b resumes/);
+    await pressUntil(page, "ArrowRight", /Acceptor b accepts/);
+    const before = await earlierSteps();
+    await act(page, "drop", /“p2a” .* to acceptor b is lost/);
+    assert.deepEqual((await earlierSteps()).slice(0, -1), before); // The last frame marks the branch.
+    await pressUntil(page, "ArrowRight", /SET k v returns OK/);
   }));
+
+test("opening the panel pauses the playback", () =>
+  withView("aim", "", async (page) => {
+    await sendCommand(page, "a", "SET k v");
+    await playUntil(page, /accepts slot/);
+    const aimed = await headline(page);
+    await page.getByRole("button", { name: "Commands and faults" }).click();
+    await page.evaluate(() => window.playStep?.());
+    await page.locator('#actions [data-act^="kill:a"]').click();
+    await awaitHeadline(page, /Node a is killed/);
+    await page.keyboard.press("ArrowLeft");
+    assert.equal(await headline(page), aimed);
+    await page.keyboard.press("ArrowRight");
+    await page.getByRole("button", { name: "Commands and faults" }).click();
+    assert.equal(await page.inputValue("#command select"), "b", "the form offers a node that runs");
+  }));
+
+test("a pinned scout keeps its variables after its end, and on a branch", () =>
+  withView("pinned", "#scenario=value-survives-its-leader", async (page) => {
+    await pressUntil(page, "Shift+ArrowRight", /wins the election/);
+    await page.locator('#diagram [data-select^="scout"] text').last().click();
+    const variables = /Scout of leader[^]*It has ended[^]*waitfor[^]*pvalues[^]*0a\s*, \d+, #/;
+    assert.match(await page.innerText("#inspector"), variables);
+    await act(page, "start:a", /Node a restarts/);
+    assert.match(await page.innerText("#inspector"), variables);
+  }));
+
+test("a command from the health view shows its reply", () =>
+  withView("health-reply", "#tab=health", async (page) => {
+    await sendCommand(page, "b", "GET started");
+    await awaitText(page, "#notice", "GET started returns “yes”.");
+  }));
+
+test("the address of a random run names its seed and its options", () =>
+  withView(
+    "random",
+    "",
+    async (page) => {
+      await page.waitForURL(/seed=7&clients=2&virtual-seconds=2&frame=/);
+      assert.equal(await page.title(), "A random run with seed 7 – Synod");
+      await withView("random-shared", new URL(page.url()).hash, async (other) => {
+        for (const part of ["#story", "#position", "#slots"])
+          assert.equal(await other.innerText(part), await page.innerText(part));
+      });
+    },
+    { words: ["--seed=7", "--clients=2", "--virtual-seconds=2"] },
+  ));
 
 test("a pending change of the address does not undo a click on a link", () =>
   withView("late-address", "#scenario=first-write", async (page) => {
@@ -171,10 +202,10 @@ test("a failing seed opens at its failure", () => {
   const options = run("find-mutants", ...mutant, "--seed=1", "--runs=50")
     .stdout.match(/To repeat it: +synod-sim (.*)/)[1]
     .split(" ");
-  return withView("seed", "", async (page) => assert.match(await headline(page), /“A1” fails/), "find-mutants", [
-    ...mutant,
-    ...options,
-  ]);
+  return withView("seed", "", async (page) => assert.match(await headline(page), /“A1” fails/), {
+    program: "find-mutants",
+    words: [...mutant, ...options],
+  });
 });
 
 test("a wrong address and a lost connection are shown, and the web UI recovers", async () => {

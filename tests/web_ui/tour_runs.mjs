@@ -29,13 +29,12 @@ async function withoutConsensus(...scripts) {
 const nodeOf = (actor) => actor.split(" ")[1];
 const commandIn = (text) => [blue, orange].find((command) => text?.includes(command));
 
-function* eventsOf({ kind, text, sender, to, node, slots, voters, lost, changes = [] }, earlier) {
-  const command = commandIn(text),
+function* eventsOf({ kind, text, sender, to, node, slots, voters, lost, changes = [], events = [], cause }, earlier, frames) {
+  const command = commandIn(kind === "client receives" ? frames.find(({ n }) => n === cause).text : text),
     sent = earlier.find((x) => x.kind === "sends" && x.command === command);
-  if (kind === "client" && command)
-    yield sent
-      ? { kind: "replies", client: sent.client, replica: sent.replicas[0], reply: text.split(" returns ")[1] }
-      : { kind: "sends", client: command === blue ? 1 : 2, command, replicas: [text.match(/-> (\w)/)[1]] };
+  if (kind === "client sends" && command) yield { kind: "sends", client: command === blue ? 1 : 2, command, replicas: [node] };
+  if (kind === "client receives" && command)
+    yield { kind: "replies", client: sent.client, replica: sent.replicas[0], reply: text };
   if (kind === "propose" && command)
     yield { kind: "proposes", replica: nodeOf(sender), node: nodeOf(to), slot: slots[0], command, lost };
   if (kind === "chosen" && command) yield { kind, slot: slots[0], command, voters };
@@ -45,6 +44,10 @@ function* eventsOf({ kind, text, sender, to, node, slots, voters, lost, changes 
       yield { kind: "votes", node: nodeOf(table), slot: Number(key), command: commandIn(value.value) };
     if (key === "mode" && ["candidate", "active"].includes(value))
       yield { kind: value === "active" ? "leads" : "campaigns", node: nodeOf(table) };
+    if (key === "mode" && value === "passive" && earlier.some((x) => x.kind === "campaigns" && x.node === nodeOf(table))) {
+      const winningBallot = events.find(({ subject }) => subject === "passive").fields.by;
+      yield { kind: "loses", node: nodeOf(table), winner: winningBallot.replace(/^\d+/, "") };
+    }
     if (key === "values")
       yield { kind: "performs", replica: nodeOf(table), slot: slots[0], command, state: value[0].join(" = ") };
   }
@@ -53,12 +56,14 @@ function* eventsOf({ kind, text, sender, to, node, slots, voters, lost, changes 
 function simulated(scenario) {
   assert.equal(run("synod-sim", `--scenario=${scenario}`, "--seed=1", `--export=${scenario}.html`).status, 0);
   const { frames } = JSON.parse(readFileSync(`${scenario}.html`, "utf8").match(/id="recording">(.*?)<\/script>/s)[1]);
-  const [start, end] = ["script", "end"].map((name) => frames.findIndex(({ kind }) => kind === name));
+  const [start, end] = ["script", "end"].map((name) => frames.findLastIndex(({ kind }) => kind === name));
   const before = frames.slice(0, start).flatMap(({ changes }) => changes ?? []),
     events = [];
+  const commandSlots = frames.filter(({ kind, text }) => kind === "chosen" && commandIn(text)).map(({ slots }) => slots[0]);
   let latestUs;
   for (const frame of frames.slice(start, end))
-    for (const event of eventsOf(frame, events)) {
+    for (const event of eventsOf(frame, events, frames)) {
+      if (event.slot) event.slot = 1 + commandSlots.filter((slot) => slot < event.slot).length; // Omits the slots of sessions.
       if (events.some((other) => JSON.stringify(other) === JSON.stringify(event))) continue; // Timers repeat proposals.
       if (events.at(-1)?.kind === "votes" && frame.t - latestUs > longWaitUs)
         events.push({ kind: "waits", slot: events.at(-1).slot, us: Math.round((frame.t - latestUs) / 1e5) * 1e5 });

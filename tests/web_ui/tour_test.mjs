@@ -40,10 +40,10 @@ async function takeTour(page) {
     await statesAfter(/for slot \d+ too/, /is chosen/, /is chosen/, /the same order/),
     /^(color = \w+), \1, = same state$/,
   );
-  assert.equal(
-    await statesAfter(/crashes/, /new leader/, /reply OK/, /no command is lost/),
-    "color = orange, color = orange, = same state",
-  );
+  await statesAfter(/crashes/, /starts an election too/, /loses the election/);
+  assert.match(await page.textContent("#story p"), /Node \w has the higher ballot/);
+  assert.deepEqual((await page.locator("#picture .mode").allTextContents()).sort(), ["", "candidate", "✕ down"]);
+  assert.equal(await statesAfter(/new leader/, /reply OK/, /no command is lost/), "color = orange, color = orange, = same state");
   assert.equal(await statesAfter(/only 1 vote/), "no color, no color, = same state");
   assert.equal(await page.locator("#picture .fault").count(), 2);
   await assertAccessible(page);
@@ -54,8 +54,12 @@ test("one click opens the tour, which shows its five claims, also as one file", 
   const dev = await startDev(await freePorts()),
     file = resolve("why-paxos.html");
   await withPage("tour", `${dev.match[1]}/`, async (page) => {
+    const theme = () => page.evaluate(() => document.documentElement.style.colorScheme);
+    await page.click("#theme");
+    await page.reload();
     await page.getByRole("link", { name: "Why Paxos?" }).click();
     await awaitHeadline(page, /Two replicas keep/);
+    assert.equal(await theme(), "dark");
     await assertLegible(page, 70);
     await page.getByRole("link", { name: "The leader fails" }).click();
     await awaitHeadline(page, /can fail too/);

@@ -33,7 +33,7 @@ public:
 private:
   void on_enqueue(const caf::scheduled_actor&, const caf::mailbox_element& element) override { note(element); }
   void on_spawn(caf::scheduled_actor&) override {}
-  void begin_step(caf::scheduled_actor&, caf::mailbox_element*) override {}
+  bool begin_step(caf::scheduled_actor&, caf::mailbox_element*) override { return true; }
   void end_step(caf::scheduled_actor&) override {}
   cause present_cause() override { return nullptr; }
   void with_cause(const cause&, bool, const std::function<void()>& send) override { send(); }

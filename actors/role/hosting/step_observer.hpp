@@ -9,9 +9,19 @@
 
 #include <functional>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 namespace synod {
+
+/// Identifies an operation of a client: a command by its session and its cid, and a read by its query's number and its index.
+struct command_id {
+  bool is_read = false;
+  uint64_t sequence = 0; ///< the session, or the query
+  uint64_t number = 0;   ///< the cid, or the index
+
+  bool operator==(const command_id&) const = default;
+};
 
 /// Receives the steps of the `observed` actors that run in its thread. A step handles one message, or creates the behavior.
 /// The arguments are valid only during a call. The functions must not throw, send messages or change an actor.
@@ -24,10 +34,15 @@ public:
   virtual void on_spawn(caf::scheduled_actor& spawned) = 0;
   /// Called in the thread of the sender. The address of `element` identifies the message until its step.
   virtual void on_enqueue(const caf::scheduled_actor& to, const caf::mailbox_element& element) = 0;
-  /// `element` is null for the first step, which creates the behavior.
-  virtual void begin_step(caf::scheduled_actor& self, caf::mailbox_element* element) = 0;
+  /// `element` is null for the first step, which creates the behavior. Returns false if the message is lost instead, which only
+  /// the simulator may choose.
+  virtual bool begin_step(caf::scheduled_actor& self, caf::mailbox_element* element) = 0;
   /// Called also if the step has thrown an exception.
   virtual void end_step(caf::scheduled_actor& self) = 0;
+
+  /// While this returns true, a gateway calls `on_operation` for all its operations in flight whenever it has sent some.
+  virtual bool watches_clients() const { return false; }
+  virtual void on_operation(std::string_view /*client_address*/, const command_id& /*sent*/) {}
 
   /// Identifies the step from which a message comes. Only the observer knows the type. Null: from no step.
   using cause = std::shared_ptr<const void>;
@@ -86,14 +101,14 @@ public:
 
   caf::invoke_message_result consume(caf::mailbox_element& element) override {
     observed_step step{*this, &element};
-    return Base::consume(element);
+    return step.is_lost ? caf::invoke_message_result::dropped : Base::consume(element);
   }
 
 private:
   struct observed_step {
     observed_step(caf::scheduled_actor& actor, caf::mailbox_element* element) : self{actor} {
       if (observer) [[unlikely]]
-        observer->begin_step(self, element);
+        is_lost = !observer->begin_step(self, element);
     }
     ~observed_step() {
       if (observer) [[unlikely]]
@@ -102,6 +117,7 @@ private:
 
     caf::scheduled_actor& self;
     step_observer* observer = step_observer::current;
+    bool is_lost = false;
   };
 };
 

@@ -168,7 +168,7 @@ void invariants::conclude() {
   auto& [invariant, what] = *broken_;
   trace_.record(timeline_.now(), "BROKEN: {}: {}", invariant, what);
   if (trace_.recorder)
-    trace_.recorder->fail(invariant + ": " + what);
+    trace_.recorder->fail(invariant, what);
   trace_.stop(); // Later steps are only consequences of the violation.
 }
 
@@ -537,11 +537,11 @@ void invariants::on_vote(uint32_t acceptor, slot_number slot, ballot under) {
   }
 }
 
-/// R1: a decision must carry the value that a majority has accepted.
+/// A decision must carry the value that a majority has accepted. R1 follows from that.
 void invariants::on_decision(uint32_t from, const message<schema::Pvalue>& pvalue) {
   auto& view = view_of(pvalue->getSlot());
   if (view.chosen == SIZE_MAX)
-    fail("R1",
+    fail("majority",
          fmt::format("leader {} sent decision {}, which no majority of acceptors has accepted", name(from), describe(*pvalue)));
   else if (view.values[view.chosen].fingerprint != fingerprint(pvalue->getValue()))
     fail("R1", fmt::format("leader {} sent decision {}, but {} is chosen", name(from), describe(*pvalue),

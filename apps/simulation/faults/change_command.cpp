@@ -95,7 +95,7 @@ void change_command::on_state(const message<schema::ChangeState>& state) {
                          is_waiting() ? "waits"
                          : is_done()  ? "is done"
                                       : "fails",
-                         text());
+                         text().substr(0, text().find('\n'))); // Further lines concern the cluster file.
   if (is_done() && on_done_) // Not within the node's step, because the callback may stop that node.
     context_.time.after(duration{0}, on_done_);
 }

@@ -2,9 +2,11 @@
 
 #include "synod/actors/acceptor/acceptor_role.hpp"
 #include "synod/actors/leader/leader_role.hpp"
-#include "synod/apps/simulation/faults/forgeries.hpp"
 #include "synod/apps/simulation/faults/rewriting.hpp"
-#include "synod/role.hpp"
+#include "synod/apps/web_ui/steps/message_contents.hpp"
+
+#include <algorithm>
+#include <set>
 
 namespace synod::simulation {
 
@@ -23,11 +25,15 @@ role_definition forgetful_acceptor() {
   return role;
 }
 
-/// Delivers each p2b a second time, as the vote of the next acceptor.
+/// Delivers each p2b for a client's command a second time, as the vote of the next acceptor.
 struct with_doubled_votes {
   std::optional<caf::message> operator()(leader& self, const caf::message& content, const caf::strong_actor_ptr& sender) {
+    if (auto* proposal = part<message<schema::Pvalue>>(content, 1);
+        proposal && !are_bugs_dormant && !steps::contents_of(content).commands.empty())
+      slots.insert((*proposal)->getSlot());
     auto* p2b = part<message<schema::P2b>>(content);
-    if (!p2b)
+    auto voted = p2b ? (*p2b)->getSlots() : capnp::List<uint64_t>::Reader{};
+    if (std::none_of(voted.begin(), voted.end(), [this](auto slot) { return slots.contains(slot); }))
       return content;
     auto& acceptors = self.limits().members.latest().acceptors();
     auto next = std::upper_bound(acceptors.begin(), acceptors.end(), (*p2b)->getAcceptor());
@@ -36,34 +42,48 @@ struct with_doubled_votes {
     doubled->setBallot((*p2b)->getBallot());
     doubled->setSlots((*p2b)->getSlots());
     doubled->setWallClock((*p2b)->getWallClock());
-    self.leader::enqueue(caf::make_mailbox_element(sender, caf::make_message_id(), {}, doubled.finish()), nullptr);
-    return content;
+    self.leader::enqueue(caf::make_mailbox_element(sender, caf::make_message_id(), {}, content), nullptr);
+    return caf::make_message(doubled.finish());
+  }
+
+  std::set<slot_number> slots; // with commands
+};
+
+/// The leader then fills these slots with no-ops, as if they were holes.
+struct without_adopted_values {
+  std::optional<caf::message> operator()(leader& /*self*/, const caf::message& content,
+                                         const caf::strong_actor_ptr& /*sender*/) const {
+    auto* result = part<adopted>(content);
+    if (!result || are_bugs_dormant)
+      return content;
+    auto emptied = *result;
+    for (auto& [slot, pvalue] : emptied.pvalues) {
+      builder<schema::Pvalue> no_op;
+      no_op->setBallot(pvalue->getBallot());
+      no_op->setSlot(slot);
+      no_op->setConfiguration(pvalue->getConfiguration());
+      no_op->initValue();
+      pvalue = no_op.finish();
+    }
+    return caf::make_message(std::move(emptied));
   }
 };
 
-class without_reported_votes : public interceptor<> {
-  void on_receive(paxos_message received) override {
-    pass(received.what() == paxos_message::p1b ? without_pvalues(received) : received);
-  }
-};
-
-role_definition careless_leader() {
-  return role_of<without_reported_votes>("mutant", "");
-}
-
-role_definition miscounting_leader() {
+template <class Filter>
+role_definition leader_with() {
   auto role = leader_role();
   role.spawn = [](const role_context& context) -> caf::expected<caf::actor> {
     return caf::actor_cast<caf::actor>(
-      context.environment->system().spawn<rewriting<leader, with_doubled_votes>>(context.environment, leader_options(context)));
+      context.environment->system().spawn<rewriting<leader, Filter>>(context.environment, leader_options(context)));
   };
   return role;
 }
 
 constexpr mutant_role all_mutant_roles[] = {
   {"forgets-ballot", "an acceptor forgets its ballot on restart", "A1", forgetful_acceptor, "replica-catches-up"},
-  {"ignores-adopted", "a leader ignores the pvalues it adopted", "C2", careless_leader, "chosen-value-stays-chosen"},
-  {"commander-minority", "a commander counts each vote twice", "R1", miscounting_leader, "first-write"},
+  {"ignores-adopted", "a leader ignores the pvalues it adopted", "C2", leader_with<without_adopted_values>,
+   "chosen-value-stays-chosen"},
+  {"commander-minority", "a commander counts each vote twice", "majority", leader_with<with_doubled_votes>, "first-write"},
 };
 
 } // namespace

@@ -6,14 +6,14 @@
 
 namespace synod::simulation {
 
-/// Takes effect when the recorder has made the frame `after`. A drop ignores that, and takes effect when its message arrives.
+/// Takes effect right after an event, which `steps::event_names` names. A drop replaces its event.
 struct intervention {
   enum class kind { send, kill, power, start, freeze, resume, cut, repair, slow, fast, drop, wait };
 
-  uint64_t after = 0;
+  std::string event;
   kind what = kind::wait;
   uint32_t node = 0;     ///< the index of a host
-  uint64_t other = 0;    ///< the other end of a link, or the message to drop (`steps::origin::packet`)
+  uint32_t other = 0;    ///< the other end of a link
   std::string command{}; ///< to send
 };
 

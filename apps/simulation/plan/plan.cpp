@@ -85,6 +85,19 @@ std::optional<std::string> parse_faults(const std::string& text, fault_set& chos
   return std::nullopt;
 }
 
+std::optional<std::string> set_faults(run_options& options, const std::string& text) {
+  options.draws_faults = text.starts_with("all") || text.starts_with('-');
+  return parse_faults(text, options.faults);
+}
+
+std::string faults_text(const run_options& options) {
+  auto text = options.draws_faults ? std::string{"all"} : to_string(options.faults);
+  for (size_t i = 0; i < fault_count && options.draws_faults; ++i)
+    if (!options.faults.test(i))
+      text += std::string{",-"} + fault_descriptions()[i].name;
+  return text;
+}
+
 std::string to_string(const fault_set& faults) {
   std::string text;
   for (size_t i = 0; i < fault_count; ++i)

@@ -85,6 +85,8 @@ struct workload;
 
 /// The parameters that a user can set. All others are drawn from the seed.
 struct run_options {
+  static constexpr unsigned max_clients = 60;
+
   std::string program = "synod-sim";       ///< for the command line that repeats a run
   const workload* user_workload = nullptr; ///< null: the built-in key-value workload
   const scenario* story = nullptr;         ///< replaces the random cluster, clients and faults; may be null
@@ -107,6 +109,10 @@ struct run_options {
   /// If set, gets the number of operations that could have failed, for each host and kind.
   std::function<void(uint32_t host, disk_operation kind, uint64_t count)> on_counted{};
 };
+
+/// Both functions use the form of the option --faults. `set_faults` returns why the text is wrong, or `nullopt`.
+std::optional<std::string> set_faults(run_options& options, const std::string& text);
+std::string faults_text(const run_options& options);
 
 /// All parameters of one run. Nodes are identified by their index in `config`.
 struct plan {

@@ -41,11 +41,7 @@ run_options shrink(const run_options& failing, const outcome& first, const regis
 std::string command_line(const run_options& options) {
   if (options.story)
     return fmt::format("{} --scenario={} --seed={}", options.program, options.story->name, options.seed);
-  auto faults = options.draws_faults ? std::string{"all"} : to_string(options.faults);
-  for (size_t i = 0; i < fault_count && options.draws_faults; ++i)
-    if (!options.faults.test(i))
-      faults += std::string{",-"} + fault_descriptions()[i].name;
-  auto text = fmt::format("{} --seed={} --faults={} --virtual-seconds={}", options.program, options.seed, faults,
+  auto text = fmt::format("{} --seed={} --faults={} --virtual-seconds={}", options.program, options.seed, faults_text(options),
                           options.virtual_time.count());
   if (options.clients)
     text += fmt::format(" --clients={}", *options.clients);

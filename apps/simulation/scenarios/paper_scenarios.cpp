@@ -68,9 +68,13 @@ void chosen_value_stays_chosen(scripted_cluster& cluster) {
 void separate_replicas(scripted_cluster& cluster) {
   cluster.reset_connection(0, 1);
   cluster.cut(0, 1);
+  cluster.wait(60ms);                          // Both ends notice the reset.
+  for (scripted_cluster::node node : {0u, 1u}) // A new proposer fences the sessions, and a write opens the next one.
+    cluster.expect(node, "SET started yes", "OK");
+  cluster.wait(60ms);
+  cluster.start_story();
   cluster.narrate("Here, replicas a and b both propose.",
                   "They cannot reach each other. Usually one replica proposes, and the others forward their requests to it.");
-  cluster.wait(60ms); // Both ends notice the reset.
 }
 
 /// Sends a write to a and one to b, and checks that they compete for a slot. Returns both replies.

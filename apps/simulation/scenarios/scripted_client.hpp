@@ -12,10 +12,11 @@ class scripted_client : public participant, private tcp::client_end {
 public:
   struct exchange {
     std::string command;
-    duration sent_at;
+    uint32_t host = 0;
+    duration sent_at{};
     std::string received{};
     bool is_closed = false;
-    bool is_noted = false; ///< the recording has the reply
+    std::optional<uint64_t> frame{}; ///< of the command, until the recording has its reply
   };
 
   explicit scripted_client(simulated_cluster& world) : world_{world} {}
@@ -33,6 +34,7 @@ private:
   void on_connected(uint64_t connection) override { world_.connections->write(connection, at(connection).command + "\r\n"); }
   void on_bytes(uint64_t connection, std::string_view bytes) override;
   void on_closed(uint64_t connection) override;
+  void start(uint64_t connection, uint32_t host, const std::string& command);
   void note_reply(exchange& pending);
 
   simulated_cluster& world_;

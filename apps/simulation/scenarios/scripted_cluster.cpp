@@ -1,7 +1,8 @@
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
 
+#include "synod/apps/simulation/faults/mutants.hpp"
 #include "synod/apps/simulation/scenarios/scenario.hpp"
-#include "synod/apps/web_ui/reply_text.hpp"
+#include "synod/apps/web_ui/steps/reply_text.hpp"
 
 #include <algorithm>
 
@@ -23,9 +24,10 @@ scripted_cluster::scripted_cluster(simulated_cluster& world) : context{world.con
 }
 
 void scripted_cluster::play(void (*script)(scripted_cluster&)) {
-  prepare_interventions();
+  plan_loss();
+  are_bugs_dormant = true;
   run_script(script);
-  is_in_script_ = false;
+  is_in_script_ = are_bugs_dormant = false;
   follow_interventions();
 }
 
@@ -53,11 +55,16 @@ void scripted_cluster::run_script(void (*script)(scripted_cluster&)) try {
   earlier_elections_ = ballots_.size();
   longest_wait_ = {};
   value_bytes_ = 0;
-  world_.tracer.note("script", now(), "THE SCRIPT STARTS: {}", world_.drawn.options.story->claim);
+  are_bugs_dormant = false;
+  start_story();
   script(*this);
   on_message = {};              // The callback may refer to variables of the script.
 } catch (const script_ended&) { // The violation is recorded, or the viewer has taken over.
   on_message = {};
+}
+
+void scripted_cluster::start_story() {
+  world_.tracer.note("script", now(), "THE SCRIPT STARTS: {}", world_.drawn.options.story->claim);
 }
 
 simulated_host& scripted_cluster::host(node index) {
@@ -105,7 +112,6 @@ void scripted_cluster::wait_until_sent(node from, const std::string& kind) {
 
 scripted_cluster::request scripted_cluster::send(node to, const std::string& command) {
   end_if_taken_over();
-  world_.tracer.note("client", now(), "client -> {}: {}", host(to).name(), command.substr(0, 80));
   return client_.send(to, command);
 }
 

@@ -50,6 +50,8 @@ public:
   duration now() const { return world_.time.now(); }
   duration longest_wait() const { return longest_wait_; }
   void check(bool holds, const std::string& claim);
+  /// Lets a viewer open the recording here, because the script has only prepared its story so far.
+  void start_story();
   /// Adds two sentences to the recording, for a viewer: what happens, and why it matters.
   void narrate(const char* what, const char* why) { world_.tracer.note("narration", now(), "{} | {}", what, why); }
   /// If set, gets each message that a node sends.
@@ -177,7 +179,9 @@ private:
   void on_send(node from, const caf::message& content);
 
   // scripted_interventions.cpp
-  void prepare_interventions();
+  const intervention* next_intervention() const;
+  void plan_loss();
+  bool is_due() const;
   bool is_taken_over() const;
   void end_if_taken_over() const;
   void start_branch();
@@ -191,8 +195,6 @@ private:
   size_t earlier_elections_ = 0;
   duration longest_wait_{0};
   uint64_t value_bytes_ = 0;
-  std::vector<intervention> interventions_; // not applied, and without the drops
-  size_t missing_drops_ = 0;
   size_t actions_ = 0;                    // that have taken effect
   bool is_in_script_ = false;             // the script's own code runs, and no step of the cluster
   std::optional<duration> intervened_at_; // the latest time

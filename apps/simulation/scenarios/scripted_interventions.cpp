@@ -6,30 +6,32 @@ namespace synod::simulation {
 namespace {
 
 constexpr std::chrono::seconds time_after_intervention{5};
-constexpr std::chrono::seconds max_time_before_intervention{30}; // An address may name a frame that never comes.
+constexpr std::chrono::seconds max_time_before_intervention{30}; // The event may be missing in this run.
 constexpr std::chrono::minutes max_time_with_interventions{10};
 constexpr std::chrono::milliseconds slow_disk_delay{200};
+constexpr std::string_view end_event = "end.1"; // The run without the next action ends there.
 
 } // namespace
 
-void scripted_cluster::prepare_interventions() {
+/// Returns the first action that has not taken effect, or null.
+const intervention* scripted_cluster::next_intervention() const {
   auto& all = world_.drawn.options.interventions;
-  std::copy_if(all.begin(), all.end(), std::back_inserter(interventions_),
-               [](auto& x) { return x.what != intervention::kind::drop; });
-  if ((missing_drops_ = all.size() - interventions_.size()) == 0)
-    return;
-  world_.net->drops = [this, &all](uint64_t packet) {
-    if (std::none_of(all.begin(), all.end(),
-                     [packet](auto& x) { return x.what == intervention::kind::drop && x.other == packet; }))
-      return false;
-    missing_drops_ -= missing_drops_ > 0;
-    start_branch();
-    return true;
-  };
+  return actions_ < all.size() ? &all[actions_] : nullptr;
+}
+
+void scripted_cluster::plan_loss() {
+  if (auto* next = next_intervention(); next && next->what == intervention::kind::drop)
+    world_.tracer.recorder->lose(next->event, [this] { start_branch(); });
+}
+
+/// A drop is never due, because the recorder applies it.
+bool scripted_cluster::is_due() const {
+  auto* next = next_intervention();
+  return next && next->what != intervention::kind::drop && world_.tracer.recorder->has_happened(next->event);
 }
 
 bool scripted_cluster::is_taken_over() const {
-  return intervened_at_ || (!interventions_.empty() && world_.tracer.recorder->latest_number() >= interventions_.front().after);
+  return intervened_at_ || is_due();
 }
 
 void scripted_cluster::end_if_taken_over() const {
@@ -39,7 +41,8 @@ void scripted_cluster::end_if_taken_over() const {
 
 void scripted_cluster::start_branch() {
   intervened_at_ = now();
-  world_.tracer.note("branch", now(), "ACTION {} OF THE VIEWER", ++actions_);
+  world_.tracer.recorder->on_action(++actions_);
+  plan_loss();
 }
 
 /// Runs after the script has ended. The checks of the invariants continue.
@@ -47,19 +50,31 @@ void scripted_cluster::follow_interventions() {
   if (is_taken_over()) // The web UI does not show clones, and a clone may replace a node that the viewer stops.
     for (auto& copy : world_.clones)
       copy->stop(simulated_host::stop_mode::kill);
-  auto wait_for = [this, end = now() + max_time_with_interventions](auto holds) {
-    world_.run_until(std::max(now(), std::min(end, now() + max_time_before_intervention)), holds);
+  auto run_to_end = [this] {
+    if (intervened_at_)
+      world_.run_until(*intervened_at_ + time_after_intervention, [] { return false; });
   };
-  for (auto& next : std::exchange(interventions_, {})) {
-    wait_for([&] { return world_.tracer.recorder->latest_number() >= next.after; });
+  auto time_limit = now() + max_time_with_interventions;
+  while (auto* next = next_intervention()) {
+    auto is_dropped = [this, before = actions_] { return actions_ > before; };
+    if (next->event == end_event)
+      run_to_end();
+    else
+      world_.run_until(std::clamp(time_limit, now(), now() + max_time_before_intervention),
+                       [&] { return is_dropped() || is_due(); });
     if (world_.checks->broken())
       return;
+    if (is_dropped())
+      continue;
+    if (next->event != end_event && !is_due()) {
+      world_.tracer.note("failure", now(), "the event before action {} does not happen in this run, so the actions end here",
+                         actions_ + 1);
+      break;
+    }
     start_branch();
-    apply(next);
+    apply(*next);
   }
-  wait_for([this] { return missing_drops_ == 0; });
-  if (intervened_at_)
-    world_.run_until(*intervened_at_ + time_after_intervention, [] { return false; });
+  run_to_end();
   world_.tracer.note("end", now(), "THE RUN ENDS");
 }
 
@@ -67,7 +82,7 @@ void scripted_cluster::follow_interventions() {
 void scripted_cluster::apply(const intervention& next) {
   using kind = intervention::kind;
   auto& target = host(next.node);
-  auto other = static_cast<node>(next.other);
+  auto other = next.other;
   if (target.is_idle())
     return;
   switch (next.what) {

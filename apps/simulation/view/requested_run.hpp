@@ -13,7 +13,6 @@ constexpr const char* sandbox_name = "sandbox";
 
 struct requested_run {
   static constexpr size_t max_interventions = 100;
-  static constexpr size_t max_command_bytes = 200;
 
   run_options options;
   const mutant_role* mutant = nullptr;
@@ -22,8 +21,11 @@ struct requested_run {
 /// Returns the scenario in which a cluster of 1 to 7 nodes only starts.
 const scenario& sandbox(unsigned nodes);
 
-/// Reads the parameters scenario, seed, nodes, mutant, and do1, do2, ... (config/manual/start/web-ui.md). Without a scenario,
-/// returns `given`. Returns an `invalid_input` error for a wrong parameter.
+/// Returns the parameters that name a run, as a JSON object. Omits the defaults of a random run.
+std::string parameters_json(const run_options& options);
+
+/// Reads the parameters scenario, seed, nodes, mutant, and do1, do2, ... Without a scenario, the parameters describe a random run
+/// like the options of synod-sim, and `given` provides its workload. Returns an `invalid_input` error for a wrong parameter.
 caf::expected<requested_run> parse_run(const std::map<std::string, std::string>& parameters, const run_options& given,
                                        std::span<const scenario> stories);
 

@@ -39,10 +39,8 @@ public:
       stories += fmt::format("{}[{},{}]", stories.empty() ? "" : ",", quoted_json(story.name), quoted_json(story.claim));
     for (auto& mutant : mutant_roles())
       mutants += fmt::format(R"({}["{}","{}","{}"])", mutants.empty() ? "" : ",", mutant.name, mutant.bug, mutant.scenario);
-    auto first = !first_.story ? "{}"
-                               : fmt::format(R"({{"scenario":"{}","seed":"{}","nodes":"{}"}})", first_.story->name, first_.seed,
-                                             first_.story->cluster.full_nodes);
-    return fmt::format(R"({{"kind":"simulator","first":{},"scenarios":[{}],"mutants":[{}]}})", first, stories, mutants);
+    return fmt::format(R"({{"kind":"simulator","first":{},"scenarios":[{}],"mutants":[{}]}})", parameters_json(first_), stories,
+                       mutants);
   }
 
   void serve(const context&, const http::request& received, const responder& respond) override {

@@ -421,9 +421,9 @@ void network::carry(packet packet) {
   packet.wire_bytes = small_message_bytes + (is_protocol ? value_bytes : packet.bytes->size_bytes());
   packet.in_order = !is_protocol || !packet.id.is_async() || needs_order(packet.content);
   if (!packet.in_order && packet.origin) {
-    auto numbered = *packet.origin;
-    numbered.packet = messages_;
-    packet.origin = std::make_shared<const steps::origin>(std::move(numbered));
+    auto marked = *packet.origin;
+    marked.may_be_lost = true;
+    packet.origin = std::make_shared<const steps::origin>(std::move(marked));
   }
   if (!packet.in_order && (direction.cuts > 0 ? !direction.holds : random_.chance(direction.drop_per_million))) {
     ++lost_;
@@ -545,8 +545,6 @@ void network::carry_bytes(uint32_t from, uint32_t to, std::function<void()> arri
 void network::arrive(const packet& packet) {
   auto from = packet.via->ends[packet.from], to = packet.via->ends[1 - packet.from];
   if (from != to && (packet.via->number != packet.number || !packet.via->up[1 - packet.from] || !all_[to]->alive()))
-    return record_loss(packet);
-  if (drops && packet.origin && packet.origin->packet != 0 && drops(packet.origin->packet))
     return record_loss(packet);
   packet.via->last_arrival[1 - packet.from] = timeline_.now();
   auto translate = [&](const handle& actor) { return as_seen_by(to, from, actor); };

@@ -153,9 +153,6 @@ public:
   /// Called for each message that a node actor sends to another host. Mutants change the message. May be empty.
   std::function<void(caf::message&)> tamper;
 
-  /// Decides at its arrival whether a message of a recorded run is lost (see `steps::origin::packet`). May be empty.
-  std::function<bool(uint64_t packet)> drops;
-
   /// Called if a real link could not carry a message.
   std::function<void(const std::string& why)> on_unsendable;
 

@@ -198,13 +198,16 @@ void tcp::accept(uint64_t number) {
       return;
     auto& accepted = connections_.at(number);
     std::string refusal;
-    accepted.is_accepted =
-      events.on_connect(number, "10.0.0." + std::to_string(accepted.from) + ":40000", "10.0.0.1:6379", refusal);
+    accepted.is_accepted = events.on_connect(number, address_of(accepted.from, number), "10.0.0.1:6379", refusal);
     if (!is_in_backlog || !accepted.is_accepted)
       answer_connect(number, accepted.is_accepted);
     if (!accepted.is_accepted)
       accepted.server = nullptr;
   });
+}
+
+std::string tcp::address_of(uint32_t from, uint64_t connection) {
+  return fmt::format("10.0.0.{}:{}", from, 40'000 + connection % 20'000);
 }
 
 void tcp::answer_connect(uint64_t number, bool is_open) {

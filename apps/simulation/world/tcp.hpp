@@ -42,6 +42,8 @@ public:
 
   /// Connects the participant `from` to the gateway of `node`. Returns the connection's number, which is never 0.
   uint64_t connect(uint32_t from, uint32_t node, client_end& client);
+  /// Returns the address by which the gateway knows the client.
+  static std::string address_of(uint32_t from, uint64_t connection);
   void write(uint64_t connection, std::string bytes);
   void close(uint64_t connection);
   /// Half-closes the connection: the client stops writing and continues to read.

@@ -41,8 +41,8 @@ public:
       write(now, fmt::format(text, std::forward<Ts>(values)...));
   }
 
-  /// Like `record`, for what a viewer of the recording should see too. `kind` is "fault", "operator", "client", "script",
-  /// "narration", "branch" or "end".
+  /// Like `record`, for what a viewer of the recording should see too. `kind` is "fault", "operator", "script",
+  /// "narration", "failure" or "end".
   template <class... Ts>
   void note(const char* kind, duration now, fmt::format_string<Ts...> text, Ts&&... values) {
     if (!on_ && !recorder)

@@ -185,6 +185,11 @@ connection* client_table::touch(uint64_t id) {
   return &found->second.state;
 }
 
+std::string_view client_table::address_of(uint64_t id) const {
+  auto found = clients_.find(id);
+  return found == clients_.end() ? std::string_view{} : found->second.state.client().remote_address;
+}
+
 void client_table::touch_all() {
   for (auto& [id, client] : clients_)
     mark_dirty(client, id);

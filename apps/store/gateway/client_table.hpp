@@ -70,6 +70,8 @@ public:
   void receive(uint64_t id, std::string_view bytes);
   /// Marks a client as dirty. Returns its connection, or null if it is disconnected.
   connection* touch(uint64_t id);
+  /// Returns the address of a client, or an empty text if it is disconnected.
+  std::string_view address_of(uint64_t id) const;
   void touch_all();
   void touch_listeners();
   /// Returns whether a client waits for `touch_yielded`. Call that in a later turn of the loop.

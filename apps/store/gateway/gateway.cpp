@@ -224,6 +224,8 @@ void gateway::flush() {
   report_subscribers();
   settle_receipts();
   replicas_.flush(*this, session_);
+  if (auto* observer = step_observer::current; observer && observer->watches_clients()) [[unlikely]]
+    session_.for_each_in_flight([&](uint64_t id, auto& sent) { observer->on_operation(clients_.address_of(id), sent); });
 }
 
 // -- replies --------------------------------------------------------------------

@@ -1,9 +1,23 @@
 // The cluster at a glance: who runs, who leads, which links work.
 import { switchOf } from "./controls.js";
 import { capital, cross, html, list } from "./markup.js";
-import { chip, hue, majority, nodeOf, nodes, nodesWith, present, statusOf, table, usersRoles, voters } from "./recording.js";
+import {
+  brokenStep,
+  chip,
+  hue,
+  majority,
+  nodeOf,
+  nodes,
+  nodesWith,
+  present,
+  statusOf,
+  table,
+  usersRoles,
+  voters,
+} from "./recording.js";
 import { source } from "./sources.js";
-import { waiting } from "./story.js";
+import { waiting } from "./story_words.js";
+import { stateText } from "./timeline.js";
 
 const [width, height] = [296, 274];
 /** The centres of full-size cards, by the number of nodes. */
@@ -38,7 +52,7 @@ function link([a, b]) {
   const isCut = directions.some((key) => table("cuts").has(key)),
     works = !isCut && directions.every((key) => table("links").has(key)) && [a, b].every((node) => statusOf(node) !== "down");
   const isBusy = [a, b].every((node) => [nodeOf(sender), nodeOf(to)].includes(node));
-  if (![a, b].every(statusOf) || (isGrid && !isCut && !isBusy)) return "";
+  if (![a, b].every((node) => ["up", "down", "frozen"].includes(statusOf(node))) || (isGrid && !isCut && !isBusy)) return "";
   const style = html`${!works && "broken"} ${isBusy && `busy ${hue(ballot)}`}`;
   return html`<line class="link ${style}" x1="${x1}" y1="${y1}" x2="${x2}" y2="${y2}"/>
     ${isCut && cross((x1 + x2) / 2, (y1 + y2) / 2, 4)}`;
@@ -46,8 +60,8 @@ function link([a, b]) {
 
 function cardLabel(node, status, mode) {
   if (status === "up") return { active: "leads", candidate: "candidate" }[mode] ?? (table("slow disks").has(node) && "slow disk");
-  if (source.kind === "node") return "no answer";
-  return status ?? (isCompact ? "off" : "not started");
+  if (isCompact && source.kind === "node") return { down: "no answer", waiting: "waiting" }[status] ?? "?";
+  return stateText(status) ?? (isCompact ? "off" : "not started");
 }
 
 function powerButton(node, action) {
@@ -62,7 +76,7 @@ function card(node, selected, isControlled) {
     mode = leader.get("mode");
   const label = cardLabel(node, status, mode);
   const leaderStyle = () => `${hue(leader.get("ballot_num"))} ${mode === "active" ? "leads" : ""}`;
-  const style = status === "up" ? label && leaderStyle() : status && "fault";
+  const style = status === "up" ? label && leaderStyle() : ["down", "frozen"].includes(status) && "fault";
   const slotOut = table(`replica ${node}`).get("slot_out"),
     promised = table(`acceptor ${node}`).get("ballot_num");
   const values = {
@@ -70,7 +84,8 @@ function card(node, selected, isControlled) {
     leader: mode === "passive" ? mode : mode && chip(leader.get("ballot_num")),
     acceptor: promised && chip(promised),
   };
-  const action = isControlled && !isCompact && switchOf(node);
+  const action = isControlled && switchOf(node),
+    power = action && powerButton(node, action);
   const roles = [...Object.keys(values), ...usersRoles].filter((role) => nodesWith(role).includes(node)).slice(0, maxCardRows);
   const row = (role) => {
     const actor = `${role} ${node}`;
@@ -81,41 +96,55 @@ function card(node, selected, isControlled) {
   const name = html`<b class="${node.length > 2 && "long"}" title="${node}">${node}</b>`;
   return html`<div class="node ${style} ${isCompact && "compact"}" role="group" aria-label="Node ${node}"
     style="left: ${x - cardWidth / 2}px; top: ${y - cardHeight / 2}px; width: ${cardWidth}px; height: ${cardHeight}px">
-    <div>${name}${label}${action && powerButton(node, action)}</div>${roles.map(row)}</div>`;
+    <div>${name}${label}${!isCompact && power}</div>${roles.map(row)}${isCompact && power}</div>`;
 }
 
 /** Returns the width and the height of a card in pixels. */
 function cardSize() {
   if (!isCompact) return [128, 112];
-  return nodes.length > 7 ? [66, 46] : [78, 50];
+  return nodes.length > 7 ? [70, 46] : [86, 50];
 }
 
 function summary(running) {
-  const all = voters().length;
+  const all = voters().length,
+    verb = source.kind === "node" ? "answer" : "run";
   if (running !== all) {
     const verdict = running >= majority() ? "still a majority" : "no majority";
-    return `${running} of ${all} acceptors ${running === 1 ? "runs" : "run"}: ${verdict}.`;
+    return `${running} of ${all} acceptors ${verb}${running === 1 ? "s" : ""}: ${verdict}.`;
   }
-  const quorum = `${majority()} can decide`;
-  if (all > 4) return `All ${all} acceptors run; ${quorum}.`;
-  if (all > 1) return `Acceptors ${list(voters())} run; ${quorum}.`;
-  const [onlyVoter] = voters();
-  return `Acceptor ${onlyVoter} runs; ${quorum}.`;
+  const quorum = `a decision needs ${majority()}`;
+  if (all > 1) return `All ${all} acceptors ${verb}; ${quorum}.`;
+  return `Acceptor ${list(voters())} ${verb}s; ${quorum}.`;
+}
+
+function brokenRule({ violation, check }) {
+  if (!violation) return `The check “${check}” has failed.`;
+  if (violation.check === "majority") return `Slot ${violation.slot} is decided without a majority.`;
+  return `${violation.check} is broken: slot ${violation.slot} has two values.`;
 }
 
 function remark(running) {
-  if (present().kind === "broken") return "A check has failed.";
+  if (brokenStep()) return html`<b class="fault">${brokenRule(brokenStep())}</b>`;
   const leaders = nodes.filter((node) => table(`leader ${node}`).get("mode") === "active");
   if (leaders.length > 1) return `Nodes ${list(leaders)} believe that they lead. Only the highest ballot can get a majority.`;
-  return waiting() ?? (running < majority() ? "No command can be performed." : "The nodes agree on one order of commands.");
+  if (waiting()) return waiting();
+  if (running < majority()) return "New commands must wait.";
+  return leaders.length > 0 ? `Node ${list(leaders)} leads, and puts the commands in order.` : "No leader is active.";
+}
+
+/** A node's web UI may know nothing about the others. */
+function caption() {
+  const running = voters().filter((node) => statusOf(node) === "up").length;
+  if (nodes.some((node) => statusOf(node) === "unobserved")) return "No node was observed at this time.";
+  if (source.kind === "node" && nodes.some((node) => statusOf(node) === "waiting")) return "This node waits, and has no links.";
+  return html`${summary(running)}<br>${remark(running)}`;
 }
 
 export function cluster(selected, isControlled) {
   [isCompact, isGrid] = [nodes.length > 3, nodes.length > 9];
   [cardWidth, cardHeight] = cardSize();
-  const running = voters().filter((node) => statusOf(node) === "up").length;
   const pairs = nodes.flatMap((one, i) => nodes.slice(i + 1).map((other) => [one, other]));
   const links = html`<svg width="${width}" height="${height}">${pairs.map(link)}</svg>`;
-  return html`<h2>Cluster</h2><p>${summary(running)}<br>${remark(running)}</p>
+  return html`<h2>Cluster</h2><p>${caption()}</p>
     <div class="nodes">${links}${nodes.map((node) => card(node, selected, isControlled))}</div>`;
 }

@@ -1,7 +1,7 @@
 // The panels for commands, faults, branches, scenarios and mutants.
 // A button with `data-act` names its action, a node and an argument.
-import { capital, html, seconds } from "./markup.js";
-import { latestStatusOf, nodeOf, nodes, present, statusOf, table } from "./recording.js";
+import { capital, excerpt, html, seconds } from "./markup.js";
+import { latestStatusOf, nodeOf, nodes, nodesWith, present, statusOf, table } from "./recording.js";
 import { source } from "./sources.js";
 
 const featured = {
@@ -22,7 +22,7 @@ export function titleOf(scenario) {
   return scenario === "sandbox" ? "Your own cluster" : scenario;
 }
 
-/** Returns the part of the address that names a run. */
+/** @type {(parts: { actions?: string[], [name: string]: unknown }) => URLSearchParams} Omits the parts without a value. */
 export const addressOf = ({ actions = [], ...run }) =>
   new URLSearchParams([...Object.entries(run).filter(([, value]) => value), ...actions.map((x) => ["do", x])]);
 
@@ -43,8 +43,17 @@ function nodeButtons(node, status) {
   return [button("Kill", "kill", node), button("Cut the power", "power", node), freeze, disk];
 }
 
+/** Actions meet a running cluster in its latest state, and a simulated one at the present step. */
+const actualStatusOf = (node) => (source.kind === "dev" ? latestStatusOf(node) : statusOf(node));
+
+export function gatewayOptions() {
+  const option = (node, status) =>
+    html`<option value="${node}" data-state="${status}">at node ${node}${status !== "up" && ` (${status})`}`;
+  return nodesWith("gateway").map((node) => actualStatusOf(node) && option(node, actualStatusOf(node)));
+}
+
 function nodeRow(node) {
-  const status = source.kind === "dev" ? latestStatusOf(node) : statusOf(node);
+  const status = actualStatusOf(node);
   const buttons = nodeButtons(node, status);
   return status && html`<p><span><b>Node ${node}</b> ${status}</span>${buttons}</p>`;
 }
@@ -58,7 +67,7 @@ function describe(action) {
     argument = rest.join(":");
   return (
     {
-      send: `${argument} at ${node}`,
+      send: `send ${excerpt(argument)} at ${node}`,
       cut: `cut ${node}–${argument}`,
       repair: `repair ${node}–${argument}`,
       drop: "drop a message",
@@ -70,9 +79,9 @@ function describe(action) {
   );
 }
 
-function dropButton({ kind, packet, lost, sender, to }) {
-  if (!packet || lost) return html`<small>Step to a message between two nodes to drop it.</small>`;
-  return button(`Drop this ${kind} from node ${nodeOf(sender)} to node ${nodeOf(to)}`, "drop", "", packet);
+function dropButton({ kind, droppable, firstHop, lost, sender, to }) {
+  if (!(firstHop?.droppable ?? droppable) || lost) return html`<small>Step to a message between two nodes to drop it.</small>`;
+  return button(`Drop this ${kind} from node ${nodeOf(sender)} to node ${nodeOf(to)}`, "drop");
 }
 
 export function faults(run, branches) {
@@ -84,8 +93,8 @@ export function faults(run, branches) {
   const pairs = started.flatMap((a, i) => started.slice(i + 1).map((b) => [a, b]));
   const branch = (actions) => {
     const isCurrent = actions.join() === run.actions.join();
-    const label = actions.length ? capital(actions.map(describe).join(", ")) : "Without your actions";
-    return html`<a href="#${addressOf({ ...run, actions })}" aria-current="${String(isCurrent)}">${label}</a>`;
+    const label = actions.length ? actions.map(describe).join(", ") : "without your actions";
+    return html`<a href="#${addressOf({ ...run, actions })}" aria-current="${String(isCurrent)}">${capital(label)}</a>`;
   };
   return html`<h2>Inject a fault</h2>${nodes.map(nodeRow)}
     ${pairs.length > 0 && html`<p><span><b>Links</b></span>${pairs.map(linkButton)}</p>`}
@@ -124,6 +133,7 @@ export function mutantMenu(run) {
       <a class="button" href="#${addressOf({ scenario, mutant })}" title="Show ${mutant}">Show me</a></p>`;
   };
   return html`<h2>Try to break it</h2>
-    <small>Switch a bug on, then find the commands and faults that break an invariant. The web UI stops at that step.</small>
+    <small>Switch a bug on, then find the commands and faults that break an invariant. The web UI stops at that step.
+      Your actions stay, so you can compare one story with and without the bug.</small>
     ${source.mutants.map(row)}`;
 }

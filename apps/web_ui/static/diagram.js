@@ -1,7 +1,9 @@
 // The space-time diagram. Each step gets one column: a write takes a millisecond and an election timeout 500, so a linear
 // time axis would show nothing but vertical lines. Pauses are folded into bands that name their length.
-import { cross, duration, gutter, html, lowerBound, narrow, widthOf } from "./markup.js";
-import { children, hue, moments, nodeOf, nodesWith, periods, present, frames, roleOf, usersRoles } from "./recording.js";
+import { periods } from "./facts.js";
+import { cross, duration, gutter, html, isNarrow, lowerBound, narrow, shortened, widthOf } from "./markup.js";
+import { moments } from "./moments.js";
+import { children, hue, nodeOf, nodesWith, present, frames, roleOf, usersRoles } from "./recording.js";
 
 const column = 30,
   pauseWidth = 36,
@@ -12,10 +14,15 @@ const column = 30,
 const lanesOf = (role) => nodesWith(role).map((node) => `${role} ${node}`);
 const groupsOf = () => [
   { title: "Clients", lanes: ["clients"] },
-  ...usersRoles.map((role) => ({ title: role, lanes: lanesOf(role) })),
+  ...usersRoles.map((role) => ({ title: role, hint: "your own role", lanes: lanesOf(role) })),
   { title: "Replicas", hint: "run the commands", lanes: lanesOf("replica") },
   { title: "Leaders", hint: "put them in order", lanes: lanesOf("leader") },
-  { title: "Scouts, commanders", hint: "live for one task", lanes: Array.from({ length: childRows }, (_, row) => `row${row}`) },
+  {
+    title: isNarrow ? "Scouts," : "Scouts, commanders",
+    hint: "live for one task",
+    secondLine: isNarrow && "commanders",
+    lanes: Array.from({ length: childRows }, (_, row) => `row${row}`),
+  },
   { title: "Acceptors", hint: "vote and remember", lanes: lanesOf("acceptor") },
   { title: "Chosen slots", lanes: ["chosen"] },
 ];
@@ -26,7 +33,7 @@ const labels = { "io completed": "sync", "command replies": "reply", "query repl
 
 const isTight = () => laneCount() > 18;
 
-export const minHeight = () => topMargin + bottomMargin + laneCount() * (isTight() ? 9.5 : 14);
+export const minHeight = () => topMargin + bottomMargin + laneCount() * (isTight() ? 9.5 : 13);
 
 let layout,
   scroll = 0;
@@ -76,7 +83,8 @@ function lanePositions(height) {
   return ys;
 }
 
-function messageName({ kind, lost, forged }) {
+function messageName({ kind, lost, forged, countsTwice }) {
+  if (countsTwice) return `${kind} again`;
   if (lost) return `${kind} lost`;
   if (forged) return `${kind} forged`;
   return Object.hasOwn(labels, kind) ? labels[kind] : kind;
@@ -183,13 +191,14 @@ export function diagram(visible, selected, width, height) {
     const { kind, index, sender } = frame,
       isCurrent = index === step;
     const emphasis = html`${frame.layer && "minor"} ${isCurrent && "current"} ${dim(frame.slots)}`;
-    const style = html`${frame.forged ? "fault" : hue(frame.ballot)} ${frame.lost && "lost"} ${emphasis}`;
+    const isFalse = frame.forged || frame.violation || frame.countsTwice;
+    const style = html`${isFalse ? "fault" : hue(frame.ballot)} ${frame.lost && "lost"} ${emphasis}`;
     const to = { x: xOf(frame), y: yOf(frame.to), isChild: rows.has(frame.to) && !frame.lost };
     const from = { x: frame.cause ? xOf(frame.cause) : to.x - 0.6 * column, y: yOf(sender) };
     const previous = near[i - 1];
     const repeats = previous?.kind === kind && (previous.to === frame.to || kind === "decision") && !isCurrent;
     const label = !repeats && index <= step && messageName(frame);
-    if (!inView(from.x, to.x) || !(frame.to || ["chosen", "client"].includes(kind))) return "";
+    if (!inView(from.x, to.x) || !(frame.to || ["chosen", "client sends", "client receives"].includes(kind))) return "";
     if (kind === "chosen") {
       const voterYs = frame.voters.map((node) => yOf(`acceptor ${node}`));
       const [slot] = frame.slots;
@@ -233,12 +242,13 @@ export function diagram(visible, selected, width, height) {
   };
 
   const laneName = (lane) => html`<text class="middle lane-name ${lane === selected && "strong"}"
-    x="${gutter - 14}" y="${ys.get(lane)}" data-select="${lane}">${narrow(nodeOf(lane))}</text>`;
-  const gutterOf = ({ title, hint, lanes }) => {
+    x="${gutter - 10}" y="${ys.get(lane)}" data-select="${lane}">${narrow(nodeOf(lane))}</text>`;
+  const gutterOf = ({ title, hint, secondLine, lanes }) => {
     const [firstLane] = lanes,
       y = ys.get(firstLane);
-    return html`<text class="name" y="${y}">${title}</text>
-      ${lanes.length > 1 && html`<text y="${y + 15}">${hint}</text>`}${lanes.filter(nodeOf).map(laneName)}`;
+    return html`<text class="name" y="${y}">${usersRoles.includes(title) ? shortened(title, gutter - 28) : title}</text>
+      ${secondLine && html`<text class="name" y="${y + 15}">${secondLine}</text>`}
+      ${lanes.length > 1 && !isNarrow && html`<text y="${y + 15}">${hint}</text>`}${lanes.filter(nodeOf).map(laneName)}`;
   };
   const laneLines = [...ys]
     .filter(([lane]) => !/^(row\d|chosen)$/.test(lane))

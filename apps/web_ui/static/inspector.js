@@ -1,5 +1,6 @@
 // The selected actor's variables as the paper names them, or the selected slot's history.
-import { capital, html, list, seconds } from "./markup.js";
+import { textOfSlot } from "./commands.js";
+import { capital, html, isolated, list, seconds } from "./markup.js";
 import {
   changesOf,
   children,
@@ -61,31 +62,31 @@ function lifeOf({ start, needed }, isRunning) {
 
 function child(actor) {
   const first = children.get(actor),
-    state = table("children").get(actor),
+    running = table("children").get(actor),
+    hasEnded = !running && present().index >= first.start,
+    answered = hasEnded ? first.lastAnswered : (running ?? first).answered,
     { ballot, slot, acceptors } = first;
-  const life = lifeOf(first, Boolean(state));
-  const waitfor =
-    state &&
-    variable(
-      "waitfor",
-      "acceptors that have not answered",
-      row(
-        list((acceptors ?? voters()).filter((node) => !state.answered.includes(node))),
-        "",
-        changesOf(present(), "children", actor).length > 0,
-      ),
-    );
+  const life = lifeOf(first, Boolean(running));
+  const waitfor = variable(
+    "waitfor",
+    "acceptors that have not answered",
+    row(
+      list((acceptors ?? voters()).filter((node) => !answered.includes(node))),
+      "",
+      changesOf(present(), "children", actor).length > 0,
+    ),
+  );
   if (slot)
     return [`Runs phase 2 for one slot. ${life}`, [pvalues("⟨b, s, c⟩", "ballot, slot and value", [[slot, first]]), waitfor]];
-  const votes = state?.pvalues.map((vote) => [vote.slot, vote]);
-  const reported = votes && pvalues("pvalues", "votes reported so far", votes);
+  const votes = hasEnded ? first.found : (running ?? first).pvalues.map((vote) => [vote.slot, vote]);
+  const reported = pvalues("pvalues", "votes reported so far", votes);
   return [`Runs phase 1 for one ballot. ${life}`, [variable("b", "the ballot", row(chip(ballot))), waitfor, reported]];
 }
 
 function replicaState(actor) {
   const values = table(actor).get("values"),
     isChanged = changesOf(present(), actor, "values").length > 0;
-  const rows = values.map(([key, value], i) => row(`${key} = ${value}`, "", i === 0 && isChanged));
+  const rows = values.map(([key, value], i) => row(html`${isolated(key)} = ${isolated(value)}`, "", i === 0 && isChanged));
   return variable("state", "keys of the latest commands", rows);
 }
 
@@ -170,7 +171,7 @@ function slotHistory(slot) {
         note(frame, `${is.durable} ${is.ballot}`, (nodes) =>
           is.durable
             ? html`${who("Acceptor", nodes, "has", "have")} the vote under ${chip(is.ballot)} on disk.`
-            : html`${who("Acceptor", nodes, "accepts", "accept")} under ${chip(is.ballot)}.`,
+            : html`${who("Acceptor", nodes, "accepts", "accept")} <code>${hashOf(is.value)}</code> under ${chip(is.ballot)}.`,
         );
       }
     }
@@ -180,7 +181,7 @@ function slotHistory(slot) {
     <dt data-step="${frame.index}">${seconds(frame.t)}<dd data-step="${frame.index}">${text(nodes)}`;
   return [
     value
-      ? html`Value <code>${hashOf(value)}</code>: ${commandOf(value)}`
+      ? html`Value <code>${hashOf(value)}</code>: ${isolated(textOfSlot(slot, value))}`
       : "No proposal for this slot is recorded up to this step.",
     html`<dl class="history">${[...entries.values()].map(historyRow)}</dl>`,
   ];

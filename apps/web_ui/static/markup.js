@@ -1,5 +1,5 @@
 // Templates that escape every value, because keys and values come from clients.
-class Markup {
+export class Markup {
   constructor(text) {
     this.text = text;
   }
@@ -12,20 +12,25 @@ function escaped(value) {
   return String(value).replace(/[&<>"]/g, (x) => `&#${x.charCodeAt(0)};`);
 }
 
+/** @typedef {Markup | string} Text */
+
+/** @type {(parts: TemplateStringsArray, ...values: unknown[]) => Markup} */
 export const html = (parts, ...values) => new Markup(parts.reduce((text, part, i) => text + escaped(values[i - 1]) + part));
 
+/** @type {(id: string) => HTMLElement} */
 export const element = (id) => document.getElementById(id);
 const shownTexts = new WeakMap();
 
-/** Replaces the content of an element if it differs, and keeps the keyboard focus on the same button. */
+/** Replaces the content of an element if it differs, and keeps the keyboard focus on the same button. Returns whether it did. */
 export function show(target, markup) {
   const text = escaped(markup),
     buttons = () => [...target.querySelectorAll("button, a, summary")];
-  if (shownTexts.get(target) === text) return;
+  if (shownTexts.get(target) === text) return false;
   const focused = target.contains(document.activeElement) ? buttons().indexOf(document.activeElement) : -1;
   shownTexts.set(target, text);
   target.innerHTML = text;
-  buttons()[focused]?.focus();
+  buttons()[focused]?.focus({ preventScroll: true });
+  return true;
 }
 
 const ruler = document.createElement("canvas").getContext("2d");
@@ -33,17 +38,40 @@ ruler.font = "600 11px Inter, system-ui, sans-serif";
 /** Returns the pixels that a label in a picture needs at most. */
 export const widthOf = (text) => ruler.measureText(text).width;
 
+const segmenter = new Intl.Segmenter();
+/** Splits a text where it may be cut. An emoji, a letter with its accents, and an escaped byte each stay whole. */
+const charactersOf = (text) =>
+  text.split(/(\\x[0-9a-f]{2})/).flatMap((part, i) => (i % 2 ? part : Array.from(segmenter.segment(part), (x) => x.segment)));
+
 export function shortened(text, width) {
   if (widthOf(text) <= width) return text;
-  const lengths = Array.from(text, (_, i) => i);
-  const fittingLength = lowerBound(lengths, (length) => widthOf(`${text.slice(0, length + 1)}…`) > width);
-  return `${text.slice(0, fittingLength)}…`;
+  const characters = charactersOf(text),
+    cutAt = (length) => `${characters.slice(0, length).join("")}…`;
+  return cutAt(lowerBound([...characters.keys()], (i) => widthOf(cutAt(i + 1)) > width));
 }
 
-export const excerpt = (text) => text.replace(/^(.{40}).+/, "$1…");
-export const gutter = 140;
+/** @type {(text: string, length?: number) => string} */
+export function excerpt(text, length = 40) {
+  const characters = text.length > length ? charactersOf(text) : [];
+  return characters.length > length + 1 ? `${characters.slice(0, length).join("")}…` : text;
+}
+
+/** Shows a client's text. A right-to-left script in it leaves the order of the sentence as it is. */
+export const isolated = (text) => html`<bdi>${text}</bdi>`;
+
+/** Whether the pictures lack the width for their hints, and the pixels for the names at their left. */
+export let isNarrow = false,
+  gutter = 140;
+export const narrowAxisGutter = 44;
+export function fitPictures(width, hasLanes) {
+  const narrowGutter = hasLanes ? 88 : narrowAxisGutter;
+  isNarrow = width < 680;
+  gutter = isNarrow ? narrowGutter : 140;
+}
+
+/** @type {(text: string) => string} */
 export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
-/** With `startedMs`, times are shown as the time of day. */
+/** @type {{ startedMs?: number }} With `startedMs`, times are shown as the time of day. */
 export const clock = {};
 export const timeOfDay = (ms) => new Date(ms).toLocaleTimeString("en-GB");
 export const seconds = (us, digits = 3) =>
@@ -80,10 +108,18 @@ export function slotsText(slots) {
   return `${slots.length > 1 ? "slots" : "slot"} ${list(slots)}`;
 }
 
+/** Some fonts lack this sign, and compose an illegible one. */
+export const differs = html`<tspan class="symbol">≠</tspan>`;
+
 export const cross = (x, y, r = 3.5) =>
   html`<path class="cross" d="M${x - r} ${y - r}l${2 * r} ${2 * r}m0 ${-2 * r}l${-2 * r} ${2 * r}"/>`;
 
-/** Returns the index of the first item for which `isLater` holds, or the length. It must hold for all following items too. */
+/**
+ * Returns the index of the first item for which `isLater` holds, or the length. It must hold for all following items too.
+ * @template T
+ * @param {T[]} items
+ * @param {(item: T) => boolean} isLater
+ */
 export function lowerBound(items, isLater) {
   let [low, high] = [0, items.length];
   while (low < high) {

@@ -1,5 +1,6 @@
 // Where the frames come from: the file itself, a running cluster, or the simulator. Requests are repeated until they succeed.
-import { element } from "./markup.js";
+import { capital, element, show } from "./markup.js";
+import { withChanges } from "./samples.js";
 
 const retryMs = 1000,
   pollMs = 400,
@@ -10,26 +11,43 @@ const embedded = element("recording");
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 let token;
 
-/** `kind` is "file", "dev", "node" or "simulator". The simulator adds its `first` run, its `scenarios` and its `mutants`. */
-export const source = { kind: "file" };
+/**
+ * A file and the simulator name their `first` run, and the simulator offers `scenarios` and `mutants`. A node says when it has
+ * started, and how long it had run when the page was opened.
+ * @type {{ kind: "file" | "dev" | "node" | "simulator", first?: Record<string, string>, scenarios?: string[][],
+ *   mutants?: string[][], started_ms?: number, elapsed_us?: number }}
+ */
+export const source = { kind: "file", first: embedded ? JSON.parse(element("run").textContent) : undefined };
 export const isLive = () => ["dev", "node"].includes(source.kind);
 export const embeddedRecording = () => JSON.parse(embedded.textContent);
 
 /** Shows a line in the header, or removes it. A notice of one `cause` does not remove that of another. */
-export function notify(cause, text = "") {
+export function notify(cause, /** @type {import("./markup.js").Text} */ text = "") {
   const notice = element("notice");
   if (!text && notice.dataset.cause !== cause) return;
-  Object.assign(notice, { textContent: text, title: text });
+  show(notice, text);
   notice.dataset.cause = cause;
 }
 
 /** The server has refused the content of a request, so a repetition would not help. */
 export class Refusal extends Error {}
 
+export const problemOf = (error) => `✕ ${error instanceof Refusal ? capital(error.message) : "The request has failed"}.`;
+
+/** Returns the result of `work`. Shows its failure as a notice, and then returns undefined. */
+export async function reporting(work) {
+  notify("refusal");
+  try {
+    return await work();
+  } catch (error) {
+    notify("refusal", problemOf(error));
+  }
+}
+
 /** Returns the JSON of the response, or undefined if the server is still working. */
 async function requestOnce(path, parameters = {}, method = "GET") {
   const query = Object.entries(parameters)
-    .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
+    .map(([name, value]) => `${name}=${encodeURIComponent(String(value).toWellFormed())}`)
     .join("&");
   const base = location.origin + location.pathname; // Without a user name, which fetch refuses.
   const address = new URL(`data/${path}?${query}`, base);
@@ -41,7 +59,7 @@ async function requestOnce(path, parameters = {}, method = "GET") {
   if (response.status === 202) return;
   if (response.ok) return response.json();
   const isRefused = [400, 429, 431].includes(response.status),
-    reason = await response.text();
+    reason = response.status === 431 ? "the actions are too long for one address" : (await response.text()).trim();
   throw isRefused ? new Refusal(reason) : new Error(reason);
 }
 
@@ -87,52 +105,18 @@ export async function simulate({ actions, ...run }, isWanted) {
   }
 }
 
-/** Returns the health sample in a frame of a node, or undefined if the frame has no changes. */
-function sampleOf({ changes }) {
-  if (!changes) return;
-  const [firstChange] = changes;
-  const [, , value] = firstChange; // A change is [table, key, value].
-  return value;
-}
-
-/** Turns a sample into the changes that steps would have made, so that the picture and the slider work without steps. */
-function addChangesOfSample(frame, previous) {
-  const { nodes } = sampleOf(frame) ?? {},
-    entries = new Map(),
-    set = (table, key, value) => entries.set(`${table}/${key}`, [table, key, value ?? null]);
-  if (!nodes) return previous;
-  for (const { name, roles, reached, mode, ballot, promised, slot_out: slotOut, connected = [] } of nodes) {
-    set("roles", name, roles);
-    set("nodes", name, reached ? "up" : "down");
-    set(`leader ${name}`, "ballot_num", mode === "passive" ? null : ballot);
-    set(`leader ${name}`, "mode", mode);
-    set(`acceptor ${name}`, "ballot_num", promised);
-    set(`replica ${name}`, "slot_out", slotOut);
-    for (const other of connected) set("links", `${name} ${other}`, true);
-  }
-  set(
-    "cluster",
-    "acceptors",
-    nodes.filter(({ roles }) => roles.includes("acceptor")).map(({ name }) => name),
-  );
-  for (const [id, [table, key]] of previous) if (!entries.has(id)) frame.changes.push([table, key, null]);
-  for (const [id, change] of entries) if (JSON.stringify(change) !== JSON.stringify(previous.get(id))) frame.changes.push(change);
-  return entries;
-}
-
 /**
  * Polls the frames of a running cluster, and calls `use` with each result and with whether more is waiting.
  * `wants` returns "more", "nothing", or "all" for a new start from the oldest frame of the server.
  */
 export async function poll(wants, use) {
-  for (let from, entries; ;) {
+  for (let from; ;) {
     const wanted = wants();
     if (wanted === "all") from = undefined;
     const result = wanted !== "nothing" && (await persistently(() => requestOnce("frames", from === undefined ? {} : { from })));
     const hasMore = result.next < result.end;
     if (result?.frames?.length) {
-      if (result.before) entries = new Map();
-      if (source.kind === "node") for (const frame of result.frames) entries = addChangesOfSample(frame, entries);
+      if (source.kind === "node") result.frames = withChanges(result.frames, Boolean(result.before));
       from = result.next;
       use(result, hasMore);
     }

@@ -1,10 +1,12 @@
 // The tour "Why Paxos?": five recorded runs, one scene at a time. The address names the step and the scene.
 import { element, html, show } from "./markup.js";
+import { offerThemes } from "./theme.js";
 import { hueOf, picture } from "./tour_picture.js";
 import { runs } from "./tour_runs.js";
 import { sentencesOf, steps } from "./tour_story.js";
 
-const playIntervalMs = 3000;
+const playIntervalMs = 3000,
+  wideScreen = matchMedia("(width >= 700px)");
 /** Returns the scenes of a run: its start, each event that has a sentence, and its end. A scene has the events up to it. */
 function scenesOf({ events }, step) {
   const middle = events.map((event, i) => ({
@@ -48,13 +50,17 @@ function go(wantedStep, wantedScene) {
   show(
     element("steps"),
     steps.map(
-      ({ title, lesson }, i) => html`<a href="#${i + 1}" aria-current="${i === step ? "step" : "false"}">
+      ({ title, lesson }, i) => html`<a href="#${i + 1}" aria-current="${i === step ? "step" : "false"}" title="${title}">
     <i>${i + 1}</i><div><b>${title}</b>${i === step && lesson.map((text) => html`<p>${text}</p>`)}</div></a>`,
     ),
   );
+  show(
+    element("lesson"),
+    steps[step].lesson.map((text) => html`<p>${text}</p>`),
+  );
   show(element("origin"), originOf(scenario));
   show(element("story"), html`<h1>${withColours(what)}</h1><p>${why}</p>`);
-  show(element("picture"), picture(runs[step], past, event));
+  show(element("picture"), picture(runs[step], past, event, wideScreen.matches));
   Object.assign(element("scene"), { max: last, value: scene });
   element("back").disabled = step === 0 && scene === 0;
   element("next").textContent = nextButtonLabel();
@@ -94,5 +100,7 @@ addEventListener("keydown", (event) => {
   event.preventDefault(); // The slider would move too.
   byHand(move);
 });
+wideScreen.addEventListener("change", () => go(step, scene));
+offerThemes();
 for (const link of document.querySelectorAll("[data-needs-server]")) link.hidden = import.meta.url.startsWith("data:");
 readAddress();

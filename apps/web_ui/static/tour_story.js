@@ -126,10 +126,20 @@ const stories = {
       ? "One of three nodes is left, which is no majority."
       : "The other nodes cannot know whether it is dead, slow or unreachable.",
   ],
-  campaigns: ({ node }) => [
-    `Node ${node} suspects the silent leader, and starts an election.`,
-    "The leader might only be slow. So this node picks a higher number, a ballot. " +
-      "A majority promises to refuse lower ballots, and reports its votes.",
+  campaigns: ({ node }, earlier) =>
+    earlier.at(-1).kind === "campaigns"
+      ? [
+          `Node ${node} starts an election too.`,
+          `Node ${earlier.at(-1).node} is a candidate as well. Their ballots differ, and the higher one prevails.`,
+        ]
+      : [
+          `Node ${node} suspects the silent leader, and starts an election.`,
+          "The leader might only be slow. So this node picks a higher number, a ballot. " +
+            "A majority promises to refuse lower ballots, and reports its votes.",
+        ],
+  loses: ({ node, winner }) => [
+    `Node ${node} loses the election, and gives up.`,
+    `Node ${winner} has the higher ballot. Node ${node} does not compete with a still higher one, and goes on voting.`,
   ],
   leads: ({ node }) => [`Node ${node} is the new leader.`, "A majority has promised. All chosen commands keep their slots."],
   waits: ({ slot, us }, earlier) => [

@@ -16,6 +16,11 @@ std::string json_text(const nlohmann::json& value) {
   return value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
+std::string event_type_of(const nlohmann::json& frame) {
+  auto kind = frame.value("kind", "") + (frame.contains("lost") ? " lost" : "");
+  return event_names::type_of(kind, frame.value("sender", frame.value("node", "")), frame.value("to", frame.value("other", "")));
+}
+
 /// Adds the facts of the messages that scouts and commanders send to their leader.
 message_facts all_facts_of(const caf::message& content) {
   auto facts = facts_of(content);
@@ -54,8 +59,8 @@ nlohmann::json recorder::implementation::message_frame(const caf::message& conte
   frame["to"] = to;
   if (from && from->step != 0)
     frame.update({{"cause", from->step}, {"sender", from->actor}});
-  if (from && from->packet != 0)
-    frame["packet"] = from->packet;
+  if (from && from->may_be_lost && bounds.names_events)
+    frame["droppable"] = true;
   if (from && from->is_forged)
     frame["forged"] = true;
   if (facts.under)
@@ -64,7 +69,20 @@ nlohmann::json recorder::implementation::message_frame(const caf::message& conte
     frame["slots"] = facts.slots;
   if (!facts.text.empty())
     frame["text"] = facts.text;
+  auto contents = contents_of(content);
+  for (auto& range : contents.commands)
+    frame["commands"].push_back(json_of(range));
+  if (contents.changes_members)
+    frame["members"] = true;
+  if (contents.reply_type)
+    frame["reply"] = contents.reply_type;
   return frame;
+}
+
+void recorder::implementation::add_loss(const caf::message& content, const origin_ptr& from, const std::string& to) {
+  auto frame = message_frame(content, from, to);
+  frame["lost"] = true;
+  add(std::move(frame));
 }
 
 /// Adds a change to the frame, unless the entry has this value already. A null value removes the entry.
@@ -89,6 +107,8 @@ void recorder::implementation::clear(json& frame, const std::string& table, cons
 void recorder::implementation::add(json frame) {
   if (step)
     return after_step.push_back(std::move(frame));
+  if (bounds.names_events)
+    frame["event"] = events.add(event_type_of(frame));
   if (bounds.frames == 0)
     return;
   ring_bytes += ring.emplace_back(json_text(frame)).size();
@@ -170,16 +190,29 @@ void recorder::implementation::on_enqueue(const caf::scheduled_actor& to, const 
     origins[&element] = std::move(from);
 }
 
-void recorder::implementation::begin_step(caf::scheduled_actor& self, caf::mailbox_element* element) {
+bool recorder::implementation::begin_step(caf::scheduled_actor& self, caf::mailbox_element* element) {
   if (step) {
     ++step->depth;
-    return;
+    return true;
   }
-  auto from = origins.extract(element);
+  auto entry = origins.extract(element);
   if (!actors.contains(self.id()) || !is_recordable())
-    return;
+    return true;
+  auto from = entry ? entry.mapped() : nullptr;
   auto content = element ? element->copy_content_to_message() : caf::message{};
-  start_step(self, element ? &content : nullptr, from ? from.mapped() : nullptr);
+  if (loses(self, content, from))
+    return false;
+  start_step(self, element ? &content : nullptr, from);
+  return true;
+}
+
+bool recorder::implementation::loses(caf::scheduled_actor& self, const caf::message& content, const origin_ptr& from) {
+  if (!loss || !from || !from->may_be_lost
+      || events.next(event_names::type_of(facts_of(content).kind, from->actor, name_of(self))) != loss->event)
+    return false;
+  std::exchange(loss, std::nullopt)->before();
+  add_loss(content, from, name_of(self));
+  return true;
 }
 
 /// `content` is null for the first step.
@@ -260,11 +293,8 @@ void recorder::on_arrival(const origin_ptr& from, const std::function<void()>& d
 }
 
 void recorder::on_lost(const origin_ptr& from, const std::string& to, const caf::message& content) {
-  if (!self_->is_on || !from)
-    return;
-  auto frame = self_->message_frame(content, from, to);
-  frame["lost"] = true;
-  self_->add(std::move(frame));
+  if (self_->is_on && from)
+    self_->add_loss(content, from, to);
 }
 
 void recorder::set_connected(const std::string& node, const std::string& other, bool is_connected) {
@@ -364,14 +394,32 @@ void recorder::note(const char* kind, const std::string& text) {
   self_->add(std::move(frame));
 }
 
-void recorder::fail(const std::string& text) {
-  self_->is_on = true;
-  note("broken", with_short_ballots(text, self_->around.names.get()));
+void recorder::fail(const std::string& check, const std::string& text) {
+  auto frame = self_->new_frame("broken");
+  frame.update({{"check", check}, {"text", self_->text_of(with_short_ballots(text, self_->around.names.get()))}});
+  if (self_->step) {
+    self_->note_effect();
+    frame["cause"] = self_->step->frame["n"];
+  }
+  self_->add(std::move(frame));
   stop();
 }
 
-uint64_t recorder::latest_number() const {
-  return self_->numbers;
+void recorder::on_action(size_t number) {
+  if (!self_->is_on)
+    return;
+  auto frame = self_->new_frame("branch");
+  frame["action"] = number;
+  self_->add(std::move(frame));
+  self_->events.on_action();
+}
+
+bool recorder::has_happened(std::string_view event) const {
+  return self_->events.has_happened(event);
+}
+
+void recorder::lose(std::string event, std::function<void()> before) {
+  self_->loss = {std::move(event), std::move(before)};
 }
 
 std::string recorder::to_json(const std::string& title, std::optional<uint64_t> from, size_t max_bytes) const {

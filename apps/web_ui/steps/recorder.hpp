@@ -18,11 +18,11 @@ namespace synod::steps {
 
 /// Where a message comes from. A transport carries it next to the message.
 struct origin {
-  uint64_t step = 0;       ///< the number of the frame; 0: outside of any step, such as in a socket's callback
-  std::string actor;       ///< such as "leader a"; empty with step 0
-  bool is_routine = false; ///< see `limits::steps_per_second`
-  uint64_t packet = 0;     ///< set by a transport that can drop this message
-  bool is_forged = false;  ///< an interceptor has changed the message
+  uint64_t step = 0;        ///< the number of the frame; 0: outside of any step, such as in a socket's callback
+  std::string actor;        ///< such as "leader a"; empty with step 0
+  bool is_routine = false;  ///< see `limits::steps_per_second`
+  bool may_be_lost = false; ///< the message has crossed a link that may drop it
+  bool is_forged = false;   ///< an interceptor has changed the message
 };
 using origin_ptr = std::shared_ptr<const origin>;
 
@@ -32,6 +32,7 @@ struct limits {
   /// 0: every step is recorded. Otherwise the recorder keeps windows of consecutive steps, and costs nothing between them. It
   /// also omits routine steps, such as heartbeats, except in the second after a change of leaders or nodes.
   size_t steps_per_second = 0;
+  bool names_events = false; ///< frames get the names of `event_names`, so that a viewer can act on a run
 };
 
 /// Makes one frame for each step of an `observed` actor that has an effect. A frame names the message, the step that sent it,
@@ -93,12 +94,30 @@ public:
   /// Records something that has only a text, such as a fault.
   void note(const char* kind, const std::string& text);
   /// Records a broken invariant, also after `stop`, and ends the recording. Later steps would only be its consequences.
-  void fail(const std::string& text);
+  void fail(const std::string& check, const std::string& text);
+
+  // -- from the Redis clients of a viewer or of a scenario ------------------------
+
+  /// Records a command. Returns the number of the frame, which the next functions need as `sent`.
+  uint64_t on_client_send(const std::string& node, std::string_view command);
+  /// Records the session and the cid that a gateway gives the command. Call it before the gateway can read the command.
+  void watch_client(uint64_t sent, std::string address);
+  /// `bytes` are in RESP2. They may lack the end of a long reply.
+  void on_client_reply(uint64_t sent, std::string_view bytes);
+  void on_missing_reply(uint64_t sent, std::string_view why);
+
+  // -- for the actions of a viewer; these need `limits::names_events` -------------
+
+  /// Records that an action takes effect. Actions count from 1.
+  void on_action(size_t number);
+  /// Returns whether a frame since the latest action has this name.
+  bool has_happened(std::string_view event) const;
+  /// Replaces the step of this name by the loss of its message, if that `may_be_lost`. Calls `before` at that moment. The loss
+  /// happens only when the actor would handle the message, so all earlier steps stay as they are.
+  void lose(std::string event, std::function<void()> before);
 
   // -- for views ------------------------------------------------------------------
 
-  /// Returns the highest number that a frame has got.
-  uint64_t latest_number() const;
   /// Returns the recording as JSON. `title` says where it comes from. `from` may be the field `next` of an earlier result; the
   /// result then continues that one if it can. It ends with the first frame that exceeds `max_bytes`.
   std::string to_json(const std::string& title, std::optional<uint64_t> from = {}, size_t max_bytes = SIZE_MAX) const;

@@ -20,6 +20,11 @@ bool serves_protocol(schema::Batch::Reader batch) {
   return batch.getRequests().size() == 0 && !batch.getTime();
 }
 
+/// Ballots compare like these lists. Their names lack the order of the nodes' ids.
+nlohmann::json rank_of(ballot number) {
+  return {number.round, number.leader, number.incarnation};
+}
+
 } // namespace
 
 /// Returns the role and the node, such as "leader a". Scouts and commanders have their actor id instead of the node.
@@ -58,6 +63,7 @@ void recorder::implementation::read_state(caf::scheduled_actor& actor) {
     set(frame, "children", name,
         {{"node", known.where.node},
          {"ballot", name_of(of_ballot->work().candidate)},
+         {"rank", rank_of(of_ballot->work().candidate)},
          {"answered", names_of(of_ballot->complete())},
          {"pvalues", found}});
   } else if (auto* own = dynamic_cast<basic_role*>(&actor); own && actor.has_behavior()) {
@@ -94,6 +100,7 @@ void recorder::implementation::read_commander(const commander& child, const know
   set(step->frame, "children", known.name,
       {{"node", known.where.node},
        {"ballot", name_of(under)},
+       {"rank", rank_of(under)},
        {"slot", slot},
        {"value", value},
        {"housekeeping", proposed->second.is_housekeeping},

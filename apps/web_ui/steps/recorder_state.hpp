@@ -3,6 +3,8 @@
 
 #include "synod/actors/role/descriptions/message_description.hpp"
 #include "synod/actors/role/hosting/step_observer.hpp"
+#include "synod/apps/web_ui/steps/event_names.hpp"
+#include "synod/apps/web_ui/steps/message_contents.hpp"
 #include "synod/apps/web_ui/steps/recent_commands.hpp"
 #include "synod/apps/web_ui/steps/recorder.hpp"
 
@@ -57,17 +59,27 @@ public:
     std::vector<caf::strong_actor_ptr> spawned{};
     unsigned depth = 1; // A user's role may derive from an observed class.
   };
+  struct watched_client {
+    uint64_t sent; // the number of its frame
+    std::optional<command_id> latest{};
+  };
+  struct planned_loss {
+    std::string event;
+    std::function<void()> before;
+  };
 
   explicit implementation(limits given) : bounds{given} {}
 
   // recorder.cpp
   void on_spawn(caf::scheduled_actor& spawned) override;
   void on_enqueue(const caf::scheduled_actor& to, const caf::mailbox_element& element) override;
-  void begin_step(caf::scheduled_actor& self, caf::mailbox_element* element) override;
+  bool begin_step(caf::scheduled_actor& self, caf::mailbox_element* element) override;
   void end_step(caf::scheduled_actor& self) override;
   cause present_cause() override { return arriving ? *arriving : present_origin(); }
   void with_cause(const cause& earlier, bool is_forged, const std::function<void()>& send) override;
   void start_step(caf::scheduled_actor& self, const caf::message* content, const origin_ptr& from);
+  bool loses(caf::scheduled_actor& self, const caf::message& content, const origin_ptr& from);
+  void add_loss(const caf::message& content, const origin_ptr& from, const std::string& to);
   void note_effect();
   bool is_recordable() const { return !around.where || around.where(); }
   origin_ptr present_origin();
@@ -84,6 +96,12 @@ public:
   std::string text_of(ballot number) { return name_of(number); }
   std::string text_of(node_ref node) const { return name_or_id(node.id, around.names.get()); }
   json names_of(const node_set& nodes) const;
+
+  // recorder_clients.cpp
+  static json json_of(const message_contents::range& commands);
+  bool watches_clients() const override { return !watched.empty(); }
+  void on_operation(std::string_view client_address, const command_id& sent) override;
+  void end_command(uint64_t sent, const char* reply_type, std::string_view text);
 
   // recorder_roles.cpp
   const std::string& name_of(caf::scheduled_actor& actor);
@@ -123,6 +141,9 @@ public:
   std::map<std::pair<slot_number, ballot>, proposal> proposals;
   std::map<std::string, std::set<slot_number>> votes; // the keys of each acceptor's table
   recent_commands commands;
+  std::map<std::string, watched_client, std::less<>> watched; // by address
+  event_names events;
+  std::optional<planned_loss> loss;
 
   double allowance = 0; // steps that the present or the next window may have
   std::chrono::nanoseconds refilled_at{0};

@@ -1,6 +1,6 @@
 #include "simulation/scenarios/sentinel_client.hpp"
 
-#include "synod/apps/web_ui/reply_text.hpp"
+#include "synod/apps/web_ui/steps/reply_text.hpp"
 
 namespace synod::simulation {
 

@@ -102,25 +102,63 @@ TEST_CASE("an address with a wrong run is refused") {
   auto is_valid = [](const char* name, const char* value) {
     return parse_run({{name, value}, {"scenario", "sandbox"}}, {}, {}).engaged();
   };
-  for (auto* action : {"5:send:a:SET a:b c", "5:cut:a:b", "0:drop::7", "5:wait", "5:kill:f"})
-    CHECK(is_valid("do1", action));
-  for (auto* action :
-       {"", "x:kill:a", "5:melt:a", "5:kill", "5:kill:g", "5:kill:A", "5:cut:a", "5:drop::x", "5:send:a: ", "5:send:a:a\nb"})
-    CHECK_FALSE(is_valid("do1", action));
+  for (std::string action : {"send:a:SET a:b c", "cut:a:b", "drop", "wait", "kill:f"})
+    CHECK(is_valid("do1", ("end.1:" + action).c_str()));
+  for (std::string action : {"", "melt:a", "kill", "kill:g", "kill:A", "cut:a", "send:a: ", "send:a:a\nb"})
+    CHECK_FALSE(is_valid("do1", ("end.1:" + action).c_str()));
+  CHECK_FALSE(is_valid("do1", "5:kill:a"));
   for (auto [name, value] : {std::pair{"scenario", "none"}, {"nodes", "0"}, {"nodes", "8"}, {"seed", "-1"}, {"mutant", "none"}})
     CHECK_FALSE(is_valid(name, value));
 }
 
+TEST_CASE("an address names a random run completely") {
+  auto options = seed(7);
+  options.story = &sandbox(3);
+  auto wanted = parse_run({{"seed", "9"}, {"faults", "all,-kill"}, {"clients", "2"}}, options, {});
+  CHECK(parameters_json(wanted.value().options) == R"({"seed":"9","clients":"2","faults":"all,-kill"})");
+  for (auto [name, value] : {std::pair{"seed", "x"}, {"nodes", "8"}, {"faults", "rain"}, {"virtual-seconds", "601"}})
+    CHECK_FALSE(parse_run({{name, value}}, options, {}));
+}
+
+namespace {
+
+std::string recording_of(const std::map<std::string, std::string>& parameters) {
+  return record_run(parse_run(parameters, {}, paper_scenarios()).value(), test::with_redis());
+}
+
+/// Returns the lines before the first one that contains `text`.
+std::string frames_before(const std::string& recording, const char* text) {
+  REQUIRE(recording.contains(text));
+  return recording.substr(0, recording.rfind('\n', recording.find(text)));
+}
+
+} // namespace
+
 TEST_CASE("a branch has the frames of its origin up to the viewer's action") {
-  auto frames_of = [](const char* action) {
-    auto wanted = parse_run({{"scenario", "first-write"}, {*action ? "do1" : "unused", action}}, {}, paper_scenarios());
-    return record_run(wanted.value(), test::with_redis());
-  };
-  auto origin = frames_of(""), branch = frames_of("300:kill:b");
-  auto common = branch.rfind('\n', branch.find(R"("kind":"branch")"));
-  CHECK(branch.contains(R"("kind":"branch","n":30)"));
-  CHECK(origin.substr(0, common) == branch.substr(0, common));
+  auto branch = recording_of({{"scenario", "first-write"}, {"do1", "script.1:kill:b"}});
+  CHECK(recording_of({{"scenario", "first-write"}}).starts_with(frames_before(branch, R"("kind":"branch")")));
+  CHECK(frames_before(branch, R"("kind":"branch")").contains(R"("kind":"script")"));
   CHECK(!branch.contains("SET greeting"));
+}
+
+TEST_CASE("a bug changes no frame before it has an effect") {
+  std::map<std::string, std::string> story{
+    {"scenario", "sandbox"}, {"do1", "end.1:send:a:SET k v"}, {"do2", "chosen.1:kill:a"}, {"do3", "end.1:start:a"}};
+  auto correct = recording_of(story);
+  CHECK(!correct.contains(R"("kind":"broken")"));
+  for (auto& mutant : mutant_roles()) {
+    story["mutant"] = mutant.name;
+    auto wrong = recording_of(story);
+    CHECK(wrong.contains(fmt::format(R"("check":"{}")", mutant.breaks)));
+    auto* last_equal = mutant.breaks == std::string_view{"majority"} ? "SET k v" : R"("kind":"node stops")";
+    CHECK(frames_before(correct, last_equal) == frames_before(wrong, last_equal));
+  }
+}
+
+TEST_CASE("an action is left out, and the recording says so, if its event does not happen") {
+  auto recording = recording_of({{"scenario", "sandbox"}, {"do1", "node-stops.b.1:kill:a"}});
+  CHECK(recording.contains("the event before action 1 does not happen"));
+  CHECK(!recording.contains(R"("kind":"node stops")"));
 }
 
 TEST_CASE("a viewer may stop the node that a scenario has cloned") {
@@ -128,13 +166,9 @@ TEST_CASE("a viewer may stop the node that a scenario has cloned") {
                          cluster.clone(0, clone_file::same);
                          cluster.wait(std::chrono::seconds{10});
                        }};
-  auto record = [&](const char* name, const std::string& action) {
-    return record_run(parse_run({{"scenario", "clone"}, {name, action}}, {}, {&story, 1}).value(), test::with_redis());
-  };
-  auto origin = record("unused", "");
-  constexpr std::string_view number_key = R"("n":)";
-  auto next_frame = std::stoul(origin.substr(origin.find(number_key, origin.find("IS A CLONE")) + number_key.size(), 20));
-  auto recording = record("do1", std::to_string(next_frame + 100) + ":kill:a");
+  auto wanted = parse_run({{"scenario", "clone"}, {"do1", "health-sample.30:kill:a"}}, {}, {&story, 1});
+  auto recording = record_run(wanted.value(), test::with_redis());
+  REQUIRE(recording.contains(R"("kind":"branch")"));
   CHECK(recording.find("IS A CLONE") < recording.find(R"("kind":"branch")"));
   CHECK(!recording.contains(R"("kind":"broken")"));
 }
@@ -144,10 +178,11 @@ TEST_CASE("no actions of a viewer break an invariant") {
     random_stream random{number, "actions"};
     auto options = seed(number);
     options.story = &paper_scenarios()[number % paper_scenarios().size()];
-    for (uint64_t after = random.below(2000); options.interventions.size() < 30; after += random.below(100))
-      options.interventions.push_back({after, static_cast<intervention::kind>(random.below(10)),
-                                       static_cast<uint32_t>(random.below(4)), random.below(4), "INCR n"});
-    steps::recorder recorder{{.frames = 0}};
+    auto event = fmt::format("health-sample.{}", 1 + random.below(30));
+    for (; options.interventions.size() < 30; event = fmt::format("health-sample.{}", 1 + random.below(2)))
+      options.interventions.push_back({event, static_cast<intervention::kind>(random.below(10)),
+                                       static_cast<uint32_t>(random.below(4)), static_cast<uint32_t>(random.below(4)), "INCR n"});
+    steps::recorder recorder{{.frames = 0, .names_events = true}};
     auto result = run(options, test::with_redis(), {.recorder = &recorder});
     CHECK(result.broken.value_or(violation{}).text == "");
   }

@@ -30,11 +30,37 @@ TEST_CASE("texts of clients are cut and printable") {
   CHECK(printable("abcdef", 3) == "abc…");
 }
 
+TEST_CASE("texts in any language stay as they are, and are cut between characters") {
+  for (std::string text : {"Zürich", "東京 → שלום", "می\u200cخواهم", "👩\u200d🔬"})
+    CHECK(printable(text, 40) == text);
+  CHECK(printable("äöü😀x", 4) == "äöü😀…");
+  CHECK(printable(std::string{"😀😀😀😀"}.substr(0, bytes_for_printable(2)), 2) == "😀😀…");
+}
+
+TEST_CASE("control characters, direction characters and malformed UTF-8 are escaped") {
+  CHECK(printable("\x1b\x7f\u009b", 40) == R"(\x1b\x7f\xc2\x9b)");
+  CHECK(printable("a\u202eb\u2066", 40) == R"(a\xe2\x80\xaeb\xe2\x81\xa6)");
+  CHECK(printable("\xc0\xaf \xed\xa0\x80", 40) == R"(\xc0\xaf \xed\xa0\x80)");
+  CHECK(printable("\xf4\x90\x80\x80 \xc3(\xe2\x82", 40) == R"(\xf4\x90\x80\x80 \xc3(\xe2\x82)");
+}
+
+TEST_CASE("the type of a reply does not depend on its text") {
+  auto frame_of = [](std::string_view bytes) {
+    steps::recorder recorder;
+    start(recorder);
+    recorder.on_client_reply(recorder.on_client_send("a", "GET k"), bytes);
+    return recorder.to_json("t");
+  };
+  CHECK(frame_of("$6\r\nERR no\r\n").contains(R"("reply":"text","t":0,"text":"ERR no")"));
+  CHECK(frame_of("-OOM no\r\n").contains(R"("reply":"error","t":0,"text":"OOM no")"));
+  CHECK(frame_of("$-1\r\n").contains(R"x("reply":"other","t":0,"text":"(nil)")x"));
+}
+
 TEST_CASE("a text cannot end the script element of the web UI") {
   steps::recorder recorder;
   start(recorder);
-  recorder.note("client", "</script><!--<img id=injected>");
-  auto page = self_contained_html(recorder.to_json("<img id=injected>"));
+  recorder.note("fault", "</script><!--<img id=injected>");
+  auto page = self_contained_html(recorder.to_json("<img id=injected>"), R"({"scenario":"<img id=injected>"})");
   CHECK(page.find("id=injected") != page.npos);
   CHECK(page.find("<img id=injected") == page.npos);
 }
@@ -43,7 +69,7 @@ TEST_CASE("a check that fails after the end of the recording is still recorded")
   steps::recorder recorder;
   start(recorder);
   recorder.stop();
-  recorder.fail("restore: a write is lost");
+  recorder.fail("restore", "a write is lost");
   CHECK(recorder.to_json("t").contains("a write is lost"));
 }
 

@@ -1,9 +1,22 @@
-#include "synod/apps/web_ui/reply_text.hpp"
+#include "synod/apps/web_ui/steps/reply_text.hpp"
 
 #include <charconv>
 #include <cstdint>
+#include <format>
 
 namespace synod {
+
+std::optional<std::string> check_typed_command(std::string_view command) {
+  constexpr size_t max_bytes = 1000; // The address of a simulated run contains its commands.
+  if (command.size() > max_bytes)
+    return std::format("the command has {} bytes, and the web UI sends at most {}", command.size(), max_bytes);
+  auto first = command.find_first_not_of(" \t");
+  if (first == command.npos || command[first] == '*') // The gateway would wait for the rest of an array.
+    return "expected a command, such as SET greeting hello";
+  if (command.find_first_of(std::string_view{"\r\n\0", 3}) != command.npos)
+    return R"(expected a command of one line; write a line break as \n between double quotes)";
+  return std::nullopt;
+}
 
 std::optional<std::string> first_reply_as_text(std::string_view bytes) {
   std::string text;
