@@ -115,7 +115,7 @@ uint64_t dev_source::send(const std::string& node, const std::string& command) {
     auto to = controls_.clients_at(node, "resp");
     auto connected = to ? connect_to(*to, typed_command_timeout) : caf::sec::cannot_connect_to_node;
     if (!connected)
-      return [this, sent] { recorder_.on_missing_reply(sent, "connection refused"); };
+      return [this, sent] { recorder_.on_refused_connection(sent); };
     // The loop sends the command, so that the gateway cannot read it before the recorder watches.
     loop_.post(loop_task{[self = shared_from_this(), sent, line, socket = *connected] {
       self->recorder_.open_window();

@@ -79,7 +79,10 @@ void health_source::watch_own_health(const context& port) {
   watched_at_.reset();
   auto finish = [this, start = elapsed()](const std::string& summary) {
     watched_at_ = start;
-    needs_sample_ |= std::exchange(own_health_, summary) != summary;
+    if (std::exchange(own_health_, summary) == summary)
+      return;
+    changed_at_ = start;
+    needs_sample_ = true;
   };
   port.self.request(port.nodes.begin()->second, answer_timeout, health_atom_v)
     .then([finish](const message<schema::Health>& health) { finish(summary_of(*health)); },
@@ -94,7 +97,7 @@ void health_source::sample(const context& port, std::chrono::seconds interval) {
   ask_members(port, std::nullopt,
               [this, start = elapsed(), own = port.nodes.size() == 1 ? port.nodes.begin()->first : ""](auto& reports) {
                 sampled_at_ = start;
-                needs_sample_ |= std::ranges::any_of(reports, is_out_of_service);
+                needs_sample_ |= start < changed_at_ + max_unviewed_time && std::ranges::any_of(reports, is_out_of_service);
                 if (!may_be_connecting(reports, own))
                   recorder_.set_health(health_json(reports, *config_, own));
               });

@@ -23,6 +23,8 @@ class health_source : public static_source {
 public:
   static constexpr std::chrono::seconds sample_interval{1};
   static constexpr std::chrono::seconds unviewed_interval{2};
+  /// After the latest change. Further samples of a lasting outage would only replace those of its start.
+  static constexpr std::chrono::minutes max_unviewed_time{10};
   static constexpr std::chrono::seconds idle_time{10}; ///< without a request; then the viewer has left
   static constexpr auto answer_timeout = timing::status_timeout + std::chrono::milliseconds{500};
   static constexpr size_t max_samples = 3600;
@@ -56,6 +58,7 @@ private:
   std::optional<std::chrono::nanoseconds> sampled_at_ = -unviewed_interval; // `nullopt` while a sample is in flight
   std::optional<std::chrono::nanoseconds> watched_at_ = -sample_interval;   // likewise for the own node's health
   std::string own_health_;                                                  // its parts that an outage changes
+  std::chrono::nanoseconds changed_at_{0};                                  // when that health has changed
   bool needs_sample_ = false; // that health has changed, or the latest sample shows an outage
   size_t histories_ = 0;      // in flight
 };

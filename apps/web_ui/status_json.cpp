@@ -33,7 +33,7 @@ std::string_view state_of(const std::string& name, reports_ref reports) {
     if (report.status && report.node.name == name)
       return report.status->getStanding() == schema::Standing::RUNNING ? "up" : "waiting";
   for (auto& report : reports)
-    for (auto polled : report.status->getPolled())
+    for (auto polled : report.status ? report.status->getPolled() : capnp::List<schema::NodeStatus::Polled>::Reader{})
       if (polled.getNode() == name.c_str())
         return polled.getStanding() == schema::Standing::RUNNING ? "unknown" : "waiting";
   return "down";

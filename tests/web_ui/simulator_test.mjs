@@ -131,6 +131,21 @@ test("dropping a message that has waited at a frozen node changes no earlier ste
     await pressUntil(page, "ArrowRight", /SET k v returns OK/);
   }));
 
+test("the sidebar does not claim that a frozen leader works, and a dead node gets no command", () =>
+  withView("frozen-leader", "", async (page) => {
+    await act(page, "freeze:a", /Node a freezes/);
+    assert.match(await page.textContent("#cluster"), /Node a leads, but is frozen/);
+    await act(page, "kill:b", /Node b is killed/);
+    await sendCommand(page, "b", "SET k v");
+    await pressUntil(page, "ArrowRight", /SET k v is not sent: connection refused/);
+  }));
+
+test("a run says that it lacks the event of an action, and the viewer can act from there", () =>
+  withView("missing-event", "#scenario=sandbox&do=node-stops.b.1:kill:a", async (page) => {
+    assert.match(await page.innerText("#story"), /event before action 1 does not happen/);
+    await act(page, "kill:c", /Node c is killed/);
+  }));
+
 test("opening the panel pauses the playback", () =>
   withView("aim", "", async (page) => {
     await sendCommand(page, "a", "SET k v");

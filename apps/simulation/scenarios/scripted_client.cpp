@@ -25,6 +25,11 @@ void scripted_client::start(uint64_t connection, uint32_t host, const std::strin
   }
 }
 
+void scripted_client::on_connected(uint64_t connection) {
+  exchanges_.at(connection).is_written = true;
+  world_.connections->write(connection, at(connection).command + "\r\n");
+}
+
 void scripted_client::on_bytes(uint64_t connection, std::string_view bytes) {
   exchanges_.at(connection).received += bytes;
   note_reply(exchanges_.at(connection));
@@ -44,8 +49,10 @@ void scripted_client::note_reply(exchange& pending) {
                        reply.value_or("(connection closed)"));
   if (reply)
     world_.tracer.recorder->on_client_reply(sent, pending.received);
-  else
+  else if (pending.is_written)
     world_.tracer.recorder->on_missing_reply(sent, "connection closed");
+  else
+    world_.tracer.recorder->on_refused_connection(sent);
 }
 
 } // namespace synod::simulation

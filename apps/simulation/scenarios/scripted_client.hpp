@@ -15,6 +15,7 @@ public:
     uint32_t host = 0;
     duration sent_at{};
     std::string received{};
+    bool is_written = false;
     bool is_closed = false;
     std::optional<uint64_t> frame{}; ///< of the command, until the recording has its reply
   };
@@ -31,7 +32,7 @@ public:
   const std::vector<role>& roles() const override { return no_roles_; }
 
 private:
-  void on_connected(uint64_t connection) override { world_.connections->write(connection, at(connection).command + "\r\n"); }
+  void on_connected(uint64_t connection) override;
   void on_bytes(uint64_t connection, std::string_view bytes) override;
   void on_closed(uint64_t connection) override;
   void start(uint64_t connection, uint32_t host, const std::string& command);

@@ -27,7 +27,8 @@ function actionsBefore({ index }) {
 async function startBranch([action, node, argument]) {
   const anchor = (action === "drop" && present().firstHop) || present();
   if (anchor.kind === "broken") throw new Refusal("the run ends with this failure, so step back before you act");
-  const text = [anchor.event, action, node, argument].filter(Boolean).join(":"),
+  const event = anchor.kind === "failure" ? frames[frames.length - 1].event : anchor.event, // The next run lacks that failure.
+    text = [event, action, node, argument].filter(Boolean).join(":"),
     run = { ...view.run, actions: [...view.run.actions.slice(0, actionsBefore(anchor)), text] };
   cancelAddress();
   if (!(await load(run))) return;

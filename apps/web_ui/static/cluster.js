@@ -16,7 +16,7 @@ import {
   voters,
 } from "./recording.js";
 import { source } from "./sources.js";
-import { waiting } from "./story_words.js";
+import { isCut, waiting } from "./story_words.js";
 import { stateText } from "./timeline.js";
 
 const [width, height] = [296, 274];
@@ -49,13 +49,13 @@ function link([a, b]) {
   const [[x1, y1], [x2, y2]] = [centre(a), centre(b)],
     { sender, to, ballot } = present(),
     directions = [`${a} ${b}`, `${b} ${a}`];
-  const isCut = directions.some((key) => table("cuts").has(key)),
-    works = !isCut && directions.every((key) => table("links").has(key)) && [a, b].every((node) => statusOf(node) !== "down");
+  const hasCut = isCut(a, b),
+    works = !hasCut && directions.every((key) => table("links").has(key)) && [a, b].every((node) => statusOf(node) !== "down");
   const isBusy = [a, b].every((node) => [nodeOf(sender), nodeOf(to)].includes(node));
-  if (![a, b].every((node) => ["up", "down", "frozen"].includes(statusOf(node))) || (isGrid && !isCut && !isBusy)) return "";
+  if (![a, b].every((node) => ["up", "down", "frozen"].includes(statusOf(node))) || (isGrid && !hasCut && !isBusy)) return "";
   const style = html`${!works && "broken"} ${isBusy && `busy ${hue(ballot)}`}`;
   return html`<line class="link ${style}" x1="${x1}" y1="${y1}" x2="${x2}" y2="${y2}"/>
-    ${isCut && cross((x1 + x2) / 2, (y1 + y2) / 2, 4)}`;
+    ${hasCut && cross((x1 + x2) / 2, (y1 + y2) / 2, 4)}`;
 }
 
 function cardLabel(node, status, mode) {
@@ -129,7 +129,12 @@ function remark(running) {
   if (leaders.length > 1) return `Nodes ${list(leaders)} believe that they lead. Only the highest ballot can get a majority.`;
   if (waiting()) return waiting();
   if (running < majority()) return "New commands must wait.";
-  return leaders.length > 0 ? `Node ${list(leaders)} leads, and puts the commands in order.` : "No leader is active.";
+  const [leader] = leaders;
+  if (!leader) return "No leader is active.";
+  if (statusOf(leader) === "frozen") return `Node ${leader} leads, but is frozen.`;
+  const reached = voters().filter((node) => statusOf(node) === "up" && !isCut(node, leader));
+  if (reached.length < majority()) return `Node ${leader} leads, but is cut off from the majority.`;
+  return `Node ${leader} leads, and puts the commands in order.`;
 }
 
 /** A node's web UI may know nothing about the others. */

@@ -15,11 +15,14 @@ export const commands = [];
 const inFlight = new Map();
 /** @type {Map<number, { value: string, ranges: Range[], tracked: Command[] }>} The latest value that has a commander, by slot. */
 const slotContents = new Map();
+/** @type {Set<Frame>} The frames "submitted" of the reads that no replica has received. */
+const submittedReads = new Set();
 const replyKinds = ["command replies", "query replies"];
 
 export function forgetCommands() {
   commands.length = 0;
   inFlight.clear();
+  submittedReads.clear();
   slotContents.clear();
 }
 
@@ -90,13 +93,26 @@ function commandsIn([sequence, first, count], end) {
   return found;
 }
 
+/**
+ * Finds the submitted reads in a query. If two gateways have a query of this number, each uses the replica of its own node.
+ * @param {Frame} query
+ * @param {Range} range with the replica
+ */
+function identifyReads(query, [sequence]) {
+  const candidates = [...submittedReads].filter(({ commands: [[submittedTo]] }) => submittedTo === query.commands[0][0]),
+    gateway = (candidates.find(({ cause }) => cause?.node === nodeOf(query.to)) ?? candidates[0])?.cause?.node;
+  for (const submitted of candidates.filter(({ cause }) => cause?.node === gateway)) {
+    submittedReads.delete(submitted);
+    for (const command of submitted.tracked) identify([sequence, submitted.commands[0][1], 1], command);
+  }
+}
+
 /** @param {Frame} frame of a message that names its commands */
 function trackMessage(frame) {
   const { kind } = frame,
     ranges = rangesOf(frame),
     isReply = replyKinds.includes(kind) && !frame.lost;
-  if (kind === "read")
-    for (const [number, command] of commandsIn(frame.commands[0], true)) identify([ranges[0][0], number, 1], command);
+  if (kind === "read") identifyReads(frame, ranges[0]);
   frame.tracked = ranges.flatMap((range) => commandsIn(range, isReply).map(([, command]) => command));
   if (["request", "read"].includes(kind) && frame.tracked.length === 0 && !frame.sender && recording.showsRequests) {
     frame.tracked = [startCommand(frame, false)];
@@ -137,7 +153,8 @@ export function trackCommands(frame) {
   if (kind === "client sends") frame.tracked = [startCommand(frame, true)];
   else if (["client receives", "submitted", "ask highest", "highest"].includes(kind)) frame.tracked = cause?.tracked ?? [];
   else if (frame.commands.length > 0) trackMessage(frame);
-  if (kind === "submitted") for (const command of frame.tracked) identify(frame.commands[0], command);
+  if (kind === "submitted" && frame.commands[0][0].startsWith("query")) submittedReads.add(frame);
+  else if (kind === "submitted") for (const command of frame.tracked) identify(frame.commands[0], command);
   if (kind === "client receives") for (const command of frame.tracked) command.end = frame;
   if (kind === "gap") endAtGap(frame);
   if (kind === "p2a" && slotContents.get(slotOf(frame))?.value !== text)

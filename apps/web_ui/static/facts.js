@@ -19,7 +19,7 @@ import { changesOf, children, chosenOf, frames, nodeOf, recording, roleOf, slotO
  * @property {number} [end]
  * @property {string[]} [lastAnswered] the acceptors that it has counted in the end
  * @property {string[]} senders whose votes a commander has received
- * @property {Map<number, { ballot: string, value: string }>} found the highest vote that a scout has received, by slot
+ * @property {Map<number, { ballot: string, value: string } | undefined>} found a scout's highest vote by slot, if it is known
  * @property {number} [shownAge]
  */
 /**
@@ -120,7 +120,6 @@ function shortenPath(frame) {
     frame.sender = changesOf(cause, "children").find((x) => x.is?.slot === slotOf(frame))?.key ?? frame.sender;
   if (!receiver || !["p1b", "p2b"].includes(cause.kind)) return;
   const { kind, sender, ballot, forged } = cause;
-  cause.isPassedOn = true;
   Object.assign(
     frame,
     { kind, sender, ballot, forged, cause: cause.cause, firstHop: cause },
@@ -173,10 +172,12 @@ function noteProposal(frame) {
  * @param {Frame} frame
  * @param {Child} scout
  */
-function noteReportedVotes({ sender, slots = [] }, { found }) {
+function noteReportedVotes({ sender, slots = [] }, { found, ballot }) {
   for (const slot of slots) {
     const vote = table(`${sender} accepted`).get(String(slot));
-    if (vote && !isHigher(found.get(slot)?.ballot, vote.ballot)) found.set(slot, vote);
+    if (!isHigher(ballot, vote?.ballot))
+      found.set(slot, undefined); // A later vote has replaced the reported one.
+    else if (!found.has(slot) || isHigher(vote.ballot, found.get(slot)?.ballot)) found.set(slot, vote);
   }
 }
 

@@ -12,10 +12,11 @@ const isUp = ({ state }) => state === "up";
 
 /** A waiting node has no links, so it knows only which nodes have answered its polls. */
 function verdictOfWaiting(nodes, own) {
-  const why = `Node ${own} waits, and runs no roles. The problems below say why.`;
+  const acceptors = nodes.filter(({ roles }) => roles.includes("acceptor")),
+    mayHaveMajority = 2 * acceptors.filter(({ state }) => state !== "waiting").length > acceptors.length;
   return [
-    nodes.some(({ state }) => state === "unknown") ? "This node cannot see the cluster's health." : "The cluster cannot serve.",
-    why,
+    mayHaveMajority ? "This node cannot see the cluster's health." : "The cluster cannot serve.",
+    `Node ${own} waits, and runs no roles. The problems below say why.`,
   ];
 }
 
@@ -78,6 +79,8 @@ function ageOf({ code, node }) {
   while (followsSample(first) && hasProblem(samples[first - 1])) first--;
   const age = first < presentSample() && duration(present().t - samples[first].t);
   if (followsSample(first)) return age ? `for ${age}` : "new";
+  const earliest = samples.findLastIndex((each, i) => i < first && !hasProblem(each)) + 1;
+  if (earliest < first) return `first seen at ${seconds(samples[earliest].t)}`;
   return age ? `for at least ${age}` : "start not observed";
 }
 

@@ -78,7 +78,9 @@ function child(actor) {
   );
   if (slot)
     return [`Runs phase 2 for one slot. ${life}`, [pvalues("⟨b, s, c⟩", "ballot, slot and value", [[slot, first]]), waitfor]];
-  const votes = hasEnded ? first.found : (running ?? first).pvalues.map((vote) => [vote.slot, vote]);
+  const votes = hasEnded
+    ? [...first.found].filter(([, vote]) => vote)
+    : (running ?? first).pvalues.map((vote) => [vote.slot, vote]);
   const reported = pvalues("pvalues", "votes reported so far", votes);
   return [`Runs phase 1 for one ballot. ${life}`, [variable("b", "the ballot", row(chip(ballot))), waitfor, reported]];
 }

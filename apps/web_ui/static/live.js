@@ -16,10 +16,8 @@ const maxFrames = 100_000,
   maxQueuedCommands = 8,
   concurrentUs = 200_000,
   hurriedStepMs = 250;
-/** @type {Set<number>} The numbers of the frames that start the viewer's commands. */
+/** @type {Set<number>} The numbers of the frames that start the viewer's commands, until their replies are shown. */
 const own = new Set();
-/** @type {Set<Command>} */
-const announced = new Set();
 /** @type {Command[]} The commands whose start has been played, and whose end has not. */
 let followed = [];
 // Indices of frames: the last one that needs no playback, and the one before which commands are skipped.
@@ -61,6 +59,7 @@ function advance() {
     ended = followed.filter(({ end }) => end && end.index <= next.index);
   followed = [...followed.filter((command) => !ended.includes(command)), ...(started ? [started] : [])];
   const stays = ended.some(isOwn) && skippedBelow > next.index && !followed.some(isOwn) && !queued().some(isOwn);
+  for (const { start } of ended) own.delete(start.n);
   change({ step: next.index, follows: !stays });
   if (stays) return 0;
   if (ended.length > 0) return 2 * stepMs;
@@ -69,10 +68,10 @@ function advance() {
 
 /** The health view has no steps, so it shows the reply in a notice. */
 function announceReplies() {
-  for (const command of commands.filter((each) => isOwn(each) && !announced.has(each))) {
-    if (!command.end) continue;
-    announced.add(command);
-    if (view.tab === "health") announceReply(command.end);
+  for (const { start, end } of commands.filter(isOwn)) {
+    if (!end) continue;
+    own.delete(start.n);
+    announceReply(end);
   }
 }
 
@@ -83,7 +82,7 @@ export function announceReply(reply) {
 }
 
 function follow() {
-  announceReplies();
+  if (view.tab === "health") announceReplies();
   if (!view.follows) return change({});
   if (view.tab === "health") return change({ step: lastVisible().index });
   if (!isPlaying() && holds === 0) playWith(advance, advance());
@@ -94,11 +93,21 @@ function follow() {
 export function forgetQueue() {
   pause();
   [followed, seen] = [[], frames.length - 1];
+  for (const { start, end } of commands) if (end) own.delete(start.n);
 }
 
 export function goLive() {
   forgetQueue();
   change({ follows: true, step: lastVisible().index });
+}
+
+/** The frames were replaced, because there were too many. A command of the viewer may still wait for its playback. */
+function continueWithNewFrames() {
+  const first = commands.find(isOwn);
+  if (!first) return goLive();
+  [followed, seen] = [[], -1];
+  change({ step: lastVisible(({ index }) => index >= first.start.index).index });
+  follow();
 }
 
 /** Stops the playback until the result is called. The queue stays. */
@@ -142,7 +151,7 @@ export function watch(open) {
     const isOutdated = (source.elapsed_us ?? 0) - frames[frames.length - 1]?.t > maxSampleGapUs / 2;
     if (hasMore || nodes.length === 0 || isOutdated) return;
     if (!isOpen) open().then(forgetQueue);
-    else if (isNew) goLive();
+    else if (isNew) continueWithNewFrames();
     else follow();
     [isOpen, isNew] = [true, false];
   };

@@ -103,8 +103,10 @@ export function narrow(name) {
 
 export const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
 
+const maxListedSlots = 16; // in one frame
+
 export function slotsText(slots) {
-  if (slots.length > 3) return `${slots.length} slots`;
+  if (slots.length > 3) return `${slots.length === maxListedSlots ? "at least " : ""}${slots.length} slots`;
   return `${slots.length > 1 ? "slots" : "slot"} ${list(slots)}`;
 }
 

@@ -26,7 +26,7 @@ import { excerpt, html } from "./markup.js";
  * @property {string[]} [voters]
  * @property {Range[]} commands
  * @property {boolean} [members]
- * @property {"error" | "text" | "other" | "none"} [reply]
+ * @property {"error" | "text" | "other" | "none" | "unsent"} [reply]
  * @property {boolean} [lost]
  * @property {boolean} [forged]
  * @property {boolean} [droppable]
@@ -38,7 +38,6 @@ import { excerpt, html } from "./markup.js";
  * @property {Change[]} changes
  * @property {any} [sample] of the health
  * @property {Frame} [firstHop] the leader's step that has passed the message on to its scout or commander
- * @property {boolean} [isPassedOn] is the `firstHop` of another frame
  * @property {boolean} [isImportant] changes a variable of the paper
  * @property {boolean} [isProbe] belongs to a node's check of its own health
  * @property {string} [layer] that the viewer must switch on to see the frame

@@ -30,11 +30,9 @@ function replyText({ reply, text }) {
 export function clientReceives(frame) {
   const { reply, text, cause } = frame,
     asked = isolated(cause ? excerpt(cause.text) : "A command");
+  if (reply === "unsent") return [html`${asked} is not sent: ${text}.`, "A client must then connect to another node."];
   if (reply === "none")
-    return [
-      html`${asked} gets no reply: ${text}.`,
-      "A client must then connect to another node. Without a reply, it cannot know whether a write was performed.",
-    ];
+    return [html`${asked} gets no reply: ${text}.`, "Without a reply, a client cannot know whether a write was performed."];
   const what = html`${asked} returns ${replyText(frame)}.`;
   if (reply === "error") return [what, isolated(sentence(text.slice(text.indexOf(" ") + 1)))];
   return [

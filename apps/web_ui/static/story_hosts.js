@@ -124,7 +124,7 @@ export const hostStories = {
   repaired: (frame) => [`${linkOf(frame)} works again.`, "The nodes connect again if their connection has ended."],
   "disk slows": ({ node }) => [
     `The disk of node ${node} becomes slow.`,
-    "Each write now takes longer. A leader asks the fastest majority first, so it can avoid one slow disk.",
+    "Each write now takes longer. A decision waits for this disk only if the faster ones are no majority.",
   ],
   "disk recovers": ({ node }) => [`The disk of node ${node} is fast again.`, "Its acceptor can vote without delay."],
   fault: ({ text }) => [

@@ -170,13 +170,12 @@ function chosen(frame) {
  */
 function p2b(frame) {
   const { sender, to, slots, ballot, distinctVoters = [] } = frame,
-    commander = children.get(to),
-    isPassedOn = frame.isPassedOn;
+    commander = children.get(to);
   if (!commander)
     return (
       slots && [
         `The vote of ${nameOf(sender)} for ${slotsText(slots)} arrives.`,
-        isPassedOn ? "The leader passes it on to its commander." : "No commander waits for it.",
+        "A leader passes a vote on to the commander of that slot, if one still runs.",
       ]
     );
   const { slot, needed, acceptors } = commander,
@@ -192,7 +191,7 @@ function p2b(frame) {
       `The commander counts the vote of ${nameOf(sender)} twice${hasEnded ? `, and decides slot ${slot}` : ""}.`,
       paragraph(
         `That is a bug: it has received ${distinctVoters.length} of ${acceptors.length} votes, and a decision needs ${needed}.`,
-        earlier ? "By luck, a majority has the value on disk already." : "The value is not chosen.",
+        earlier?.value === commander.value ? "By luck, a majority has the value on disk already." : "The value is not chosen.",
       ),
     ];
   if (!hasEnded)

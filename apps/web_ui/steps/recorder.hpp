@@ -105,6 +105,7 @@ public:
   /// `bytes` are in RESP2. They may lack the end of a long reply.
   void on_client_reply(uint64_t sent, std::string_view bytes);
   void on_missing_reply(uint64_t sent, std::string_view why);
+  void on_refused_connection(uint64_t sent);
 
   // -- for the actions of a viewer; these need `limits::names_events` -------------
 

@@ -65,4 +65,8 @@ void recorder::on_missing_reply(uint64_t sent, std::string_view why) {
   self_->end_command(sent, "none", why);
 }
 
+void recorder::on_refused_connection(uint64_t sent) {
+  self_->end_command(sent, "unsent", "connection refused");
+}
+
 } // namespace synod::steps
