@@ -67,6 +67,17 @@ for (const [command, reply] of [
       }
     }));
 
+test("a blocking command of the viewer holds up no other command", () =>
+  withDev("live-blocking", async (page, port) => {
+    await sendCommand(page, "a", "BLPOP jobs 0");
+    await playUntil(page, /answers an attempt of BLPOP jobs 0/);
+    await page.waitForTimeout(1500); // The command now counts as one that waits.
+    redis(port + 1, "-r", "30", "INCR", "n");
+    await playUntil(page, /answers gateway a with 30/);
+    await sendCommand(page, "b", "RPUSH jobs x");
+    await playUntil(page, /BLPOP jobs 0 returns jobs, x/);
+  }));
+
 test("the playback waits while the panel is open, and a command from the health view shows its reply", () =>
   withDev("live-panel", async (page, port) => {
     redis(port + 1, "SET", "k", "v");

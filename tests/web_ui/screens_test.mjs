@@ -8,6 +8,7 @@ import { withNodes } from "./nodes.mjs";
 const screens = [
   [360, 640],
   [390, 844],
+  [768, 1024],
   [960, 1000],
   [1440, 900],
 ];

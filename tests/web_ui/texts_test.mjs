@@ -25,6 +25,9 @@ async function checkTexts(page) {
     await playUntil(page, expected);
   }
   assert.match(await page.textContent("#slots"), /SET Zürich 東京[^]*Zürich = 東京/);
+  await submitCommand(page, "a", "multi");
+  await awaitText(page, "#refusal", "Each command gets its own connection, so MULTI would have no effect");
+  await page.locator("#actions").getByRole("button", { name: "Close" }).click();
   await submitCommand(page, "a", `SET long ${long.repeat(4)}`);
   await awaitText(page, "#refusal", "The command has 1209 bytes, and the web UI sends at most 1000.");
   assert.equal((await page.inputValue("#command input")).length, 1209);

@@ -102,7 +102,7 @@ function card(node, selected, isControlled) {
 /** Returns the width and the height of a card in pixels. */
 function cardSize() {
   if (!isCompact) return [128, 112];
-  return nodes.length > 7 ? [70, 46] : [86, 50];
+  return nodes.length > 7 ? [70, 46] : [nodes.length > 5 ? 78 : 86, 50];
 }
 
 function summary(running) {

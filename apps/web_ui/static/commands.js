@@ -5,8 +5,8 @@ import { commandOf, nodeOf, recording, slotOf } from "./recording.js";
 
 /**
  * `start` and `end` are steps of its client, if the recording has those. Otherwise they are steps of a replica. `end` is a gap if
- * the reply is omitted.
- * @typedef {{ text: string, number: number, start: Frame, end?: Frame, hasClient: boolean }} Command
+ * the reply is omitted. `request` is the latest step in which a replica receives it.
+ * @typedef {{ text: string, number: number, start: Frame, end?: Frame, hasClient: boolean, request?: Frame }} Command
  */
 
 /** @type {Command[]} In the order of their starts. `number` is the index. */
@@ -118,6 +118,7 @@ function trackMessage(frame) {
     frame.tracked = [startCommand(frame, false)];
     identify(ranges[0], frame.tracked[0]);
   }
+  if (["request", "read"].includes(kind)) for (const command of frame.tracked) command.request = frame;
   for (const command of isReply ? frame.tracked : []) if (!command.hasClient) command.end = frame;
 }
 

@@ -62,8 +62,8 @@ function drawHeader() {
   element("mutant").ariaLabel = mutant ? `Try to break it. Bug: ${mutant}` : null;
   show(element("verdict"), verdict());
   if (!source.scenarios?.length) return;
-  show(element("menu"), scenarioMenu(view.run));
-  show(element("menu-mutants"), mutantMenu(view.run));
+  show(element("scenarios"), scenarioMenu(view.run));
+  show(element("mutants"), mutantMenu(view.run));
 }
 
 /** @param {number} width */

@@ -41,12 +41,14 @@ const ranks = new Map();
 const firstBallots = new Map();
 /** @type {Map<string, { slot: number, wasIgnored: boolean }>} by sender and commands */
 const proposals = new Map();
+/** @type {Set<string>} the acceptor, the ballot and the slot of each lost p2a */
+const lostP2as = new Set();
 /** @type {Record<string, string>} */
 const receivers = { p1a: "acceptor", p2a: "acceptor", learn: "acceptor", p1b: "leader", p2b: "leader", propose: "leader" };
 
 export function forgetFacts() {
   periods.length = 0;
-  for (const map of [openPeriods, ranks, firstBallots, proposals]) map.clear();
+  for (const map of [openPeriods, ranks, firstBallots, proposals, lostP2as]) map.clear();
 }
 
 /**
@@ -211,6 +213,8 @@ export function deriveFacts(frame) {
   const { kind, ballot } = frame,
     receiver = children.get(frame.to),
     firstBallot = kind === "chosen" ? firstBallots.get(`${slotOf(frame)} ${frame.text}`) : undefined;
+  if (kind === "p2a" && frame.lost) lostP2as.add(`${frame.to} ${ballot} ${slotOf(frame)}`);
+  else if (kind === "p2a") frame.followsLoss = lostP2as.has(`${frame.to} ${ballot} ${slotOf(frame)}`);
   if (kind === "io completed") noteSyncedVotes(frame);
   if (kind === "propose" && frame.commands.length > 0 && !frame.lost) noteProposal(frame);
   if (firstBallot !== ballot) frame.firstBallot = firstBallot;

@@ -15,6 +15,7 @@ import { change, filter, lastVisible, view, visible } from "./view.js";
 const maxFrames = 100_000,
   maxQueuedCommands = 8,
   concurrentUs = 200_000,
+  maxQuickUs = 1e6,
   hurriedStepMs = 250;
 /** @type {Set<number>} The numbers of the frames that start the viewer's commands, until their replies are shown. */
 const own = new Set();
@@ -40,12 +41,19 @@ function isPlayed(frame) {
   return Boolean(frame.catchUp) || !frame.servesCommands;
 }
 
+/**
+ * A command that waits, such as BLPOP, must not hold up the others.
+ * @param {Command} command
+ */
+const isOwnAndQuick = (command) => isOwn(command) && (command.end ?? frames[frames.length - 1]).t - command.start.t < maxQuickUs;
+
 function nextFrame() {
   const waiting = queued(),
-    firstOwn = waiting.find(isOwn);
+    firstOwn = waiting.find(isOwn),
+    playsOwn = followed.some(isOwnAndQuick);
   if (waiting.length > maxQueuedCommands)
-    skippedBelow = followed.some(isOwn) || firstOwn ? frames.length : waiting[waiting.length - 1].start.index;
-  if (firstOwn && !followed.some(isOwn)) [followed, seen] = [[], firstOwn.start.index - 1];
+    skippedBelow = playsOwn || firstOwn ? frames.length : waiting[waiting.length - 1].start.index;
+  if (firstOwn && !playsOwn) [followed, seen] = [followed.filter(isOwn), firstOwn.start.index - 1];
   const next = visible.slice(lowerBound(visible, ({ index }) => index > Math.max(seen, view.step))).find(isPlayed);
   seen = next?.index ?? frames.length - 1;
   return next;

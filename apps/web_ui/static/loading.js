@@ -2,6 +2,7 @@
 import { forgetCommands, trackCommands } from "./commands.js";
 import { deriveFacts, followChanges, forgetFacts } from "./facts.js";
 import { firstLayerOf, forgetLayers, refineLayer } from "./layers.js";
+import { withOrderedKey } from "./markup.js";
 import { addMoments, moments } from "./moments.js";
 import { append, atEnd, hue, recording, restart, samples, table, withoutPrefixes } from "./recording.js";
 
@@ -17,11 +18,13 @@ import { append, atEnd, hue, recording, restart, samples, table, withoutPrefixes
 function load(raw, next) {
   const frame = append(raw),
     { kind } = frame;
+  if (kind === "request") frame.isAttempt = /^gateway\|(attempt|retry) /.test(frame.text);
   if (["request", "forward", "read"].includes(kind)) frame.text = withoutPrefixes(frame.text);
   if (kind === "health sample" && table("health").has("sample")) {
     frame.sample = table("health").get("sample");
     samples.push(frame);
   }
+  if (kind === "client sends") frame.text = withOrderedKey(frame.text);
   if (kind === "broken") recording.failure = frame;
   if (kind === "script") recording.script = frame;
   frame.isImportant = followChanges(frame, frame.changes) && !["begin", "health sample"].includes(kind);

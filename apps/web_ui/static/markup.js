@@ -59,6 +59,9 @@ export function excerpt(text, length = 40) {
 /** Shows a client's text. A right-to-left script in it leaves the order of the sentence as it is. */
 export const isolated = (text) => html`<bdi>${text}</bdi>`;
 
+/** Returns a command in which a right-to-left key cannot change places with the next argument. */
+export const withOrderedKey = (command) => command.replace(/^\w+ \S*[\u0590-\u08ff]\S*(?= )/, "$&\u200e");
+
 /** Whether the pictures lack the width for their hints, and the pixels for the names at their left. */
 export let isNarrow = false,
   gutter = 140;

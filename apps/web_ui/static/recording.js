@@ -1,5 +1,5 @@
 // The frames, and the state after any of them. The state is the sum of the recorded changes, so no module imitates a role.
-import { excerpt, html } from "./markup.js";
+import { excerpt, html, withOrderedKey } from "./markup.js";
 /** @import { Command } from "./commands.js" */
 /** @import { Child, Violation } from "./facts.js" */
 
@@ -39,6 +39,8 @@ import { excerpt, html } from "./markup.js";
  * @property {any} [sample] of the health
  * @property {Frame} [firstHop] the leader's step that has passed the message on to its scout or commander
  * @property {boolean} [isImportant] changes a variable of the paper
+ * @property {boolean} [isAttempt] the first command is one attempt of a blocking command
+ * @property {boolean} [followsLoss] an earlier copy of the p2a was lost
  * @property {boolean} [isProbe] belongs to a node's check of its own health
  * @property {string} [layer] that the viewer must switch on to see the frame
  * @property {Violation} [violation]
@@ -140,7 +142,7 @@ export const commandOf = (value) => withoutPrefixes(value.slice(value.indexOf(" 
  */
 export function withoutPrefixes(text) {
   const [, name, database, rest, more = ""] = text.match(/^gateway\|(\w+) (\d+) ?(.*?)( and \d+ more)?$/) ?? [];
-  if (!name) return text.replace(/^config\|/, "CONFIG ");
+  if (!name) return withOrderedKey(text.replace(/^config\|/, "CONFIG "));
   if (name === "subscribers") return `a count of subscribers${more}`;
   if (name === "settle") return `a settlement of receipts${more}`;
   return (

@@ -34,13 +34,10 @@ export function clientReceives(frame) {
   if (reply === "none")
     return [html`${asked} gets no reply: ${text}.`, "Without a reply, a client cannot know whether a write was performed."];
   const what = html`${asked} returns ${replyText(frame)}.`;
-  if (reply === "error") return [what, isolated(sentence(text.slice(text.indexOf(" ") + 1)))];
-  return [
-    what,
-    brokenStep()
-      ? "A rule is broken, so this reply may be wrong."
-      : "A reply reflects every write that was acknowledged before the command was sent.",
-  ];
+  if (reply === "error") return [what, isolated(sentence(text.slice(text.indexOf(" ") + 1).replace(/[\s:,]+$/, "")))];
+  if (brokenStep()) return [what, "A rule is broken, so this reply may be wrong."];
+  if (!frame.tracked[0]?.request) return [what, "A gateway answers some commands by itself, without a replica."];
+  return [what, "A reply reflects every write that was acknowledged before the command was sent."];
 }
 
 /**
@@ -54,6 +51,23 @@ function answer(frame) {
   if (countOf(commands) > 1)
     return html`${subjectOf(sender)} answers ${countOf(commands)} commands of ${nameOf(to)}${including}.`;
   return html`${subjectOf(sender)} answers ${nameOf(to)}${reply && html` with ${replyText(frame)}`}.`;
+}
+
+/**
+ * @param {Frame} frame
+ * @returns {Story}
+ */
+function commandReplies(frame) {
+  const { sender, to, reply, tracked, commands } = frame;
+  if (!reply)
+    return [answer(frame), "The answer has no result: the replica has refused the commands, or their session has ended."];
+  if (tracked[0]?.request?.isAttempt && countOf(commands) === 1)
+    return [
+      html`${subjectOf(sender)} answers an attempt of ${isolated(excerpt(tracked[0].text))}.`,
+      `If the attempt has found nothing, the command waits at ${nameOf(to)}, which tries again after a change of its key.`,
+    ];
+  if (reply === "error") return [answer(frame), "An error is a result too, and the gateway passes it on to its client."];
+  return [answer(frame), "A replica may confirm a write only after it is on a majority of the disks."];
 }
 
 /**
@@ -120,12 +134,7 @@ export const clientStories = {
     (a, b) => `${a} answers the request of ${nameOf(b)} for a session.`,
     "A session lets the replicas perform each command at most once.",
   ),
-  "command replies": (frame) => [
-    answer(frame),
-    frame.reply
-      ? "A replica may confirm a write only after it is on a majority of the disks."
-      : "The message has no result of a command.",
-  ],
+  "command replies": commandReplies,
   learn: between((a, b) => `${a} asks ${b} for its votes.`, "A replica can catch up without the leader."),
   learned: between(
     (a, b) => `${a} reports its votes to ${b}.`,

@@ -141,6 +141,11 @@ export const between = (what, why) => (frame) => (frame.sender ? [what(subjectOf
 export const electionStories = {
   p1a,
   p1b,
+  adopted: (frame) =>
+    rolesReason(frame) ?? [
+      `${subjectOf(frame.to)} receives the votes that its scout has found.`,
+      "An active leader runs a scout when a replica cannot find out which values are chosen. It then decides those slots again.",
+    ],
   ping: between(
     (a, b) => `${a} pings ${b}.`,
     "Leaders watch each other. A long silence of the active leader starts an election.",

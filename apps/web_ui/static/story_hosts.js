@@ -4,6 +4,7 @@ import { changesOf, frames, majority, nodesWith, recording, table, voters } from
 import { source } from "./sources.js";
 import { violationStory } from "./story_slots.js";
 import { paragraph, sentence, waiting } from "./story_words.js";
+import { view } from "./view.js";
 /** @import { Frame } from "./recording.js" */
 /** @import { Stories, Story } from "./story_words.js" */
 
@@ -90,7 +91,8 @@ function script() {
  */
 function broken({ check, text }) {
   const what = check === "scenario" ? "The scenario does not go as its script expects." : `The check “${check}” fails.`,
-    advice = "Step back to see how it happened.",
+    taken = frames.findLast(({ action }) => action)?.action ?? 0,
+    advice = `${taken < view.run.actions.length ? "Your next action is left out. " : ""}Step back to see how it happened.`,
     culprit = recording.violation?.violation?.check === check && recording.violation && violationStory(recording.violation);
   if (culprit) return [what, paragraph(...culprit, advice)];
   const definition = [...element("invariants").querySelectorAll("dt")]

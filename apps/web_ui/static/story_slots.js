@@ -103,13 +103,14 @@ function propose(frame) {
  * @param {Frame} frame
  * @param {import("./recording.js").Change} vote
  */
-function explainVote({ sender, ballot, t, cause }, { key: slot, is, was }) {
+function explainVote({ sender, ballot, t, cause, followsLoss }, { key: slot, is, was }) {
   const chosen = chosenOf(slot),
     delayMs = Math.round((t - (cause?.t ?? t)) / 1000);
   if (chosen && chosen.value !== is.value)
     return html`This vote comes too late: the slot was chosen under ${chip(chosen.ballot)}, with another value.`;
   if (chosen && isHigher(ballot, chosen.ballot))
     return html`The slot was chosen under ${chip(chosen.ballot)}, and this leader proposes the same value. ${rule("C2")}`;
+  if (followsLoss) return "One copy of this p2a was lost, but the leader has sent another one.";
   if (statusOf(nodeOf(sender)) === "down") return "The sender is dead, but its message was already in the network.";
   if (was && was.ballot !== ballot) return html`The vote replaces its vote under ${chip(was.ballot)}. ${rule("A2")}`;
   if (chosen && delayMs > lateMs)
@@ -197,7 +198,7 @@ function p2b(frame) {
   if (!hasEnded)
     return [
       `The vote of ${nameOf(sender)} for slot ${slot} arrives.`,
-      `A decision needs ${needed} of ${acceptors.length} votes.`,
+      `A decision needs ${needed} votes, a majority of the ${acceptors.length} acceptors.`,
     ];
   if (2 * distinctVoters.length <= acceptors.length)
     return [

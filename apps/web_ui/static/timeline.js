@@ -1,6 +1,6 @@
 // The whole recording on a time axis: who led, who was down, and where the key events are.
 import { periods } from "./facts.js";
-import { gutter, html, isNarrow, narrow, narrowAxisGutter, seconds, shortened } from "./markup.js";
+import { clock, gutter, html, isNarrow, narrow, narrowAxisGutter, seconds, shortened } from "./markup.js";
 import { moments } from "./moments.js";
 import { hue, nodes, present, recording, frames } from "./recording.js";
 import { source } from "./sources.js";
@@ -39,7 +39,9 @@ export function axisOf(width) {
     const past = offset - folded(gap.from);
     return past < gap.shown ? gap.from + ((gap.to - gap.from) * past) / gap.shown : gap.to + past - gap.shown;
   };
-  const tickUs = tickSeconds.map((s) => s * 1e6).find((us) => (length / us) * tickPitch <= width - left) ?? length;
+  const minTickUs = clock.startedMs ? 1e6 : 0; // A time of day has whole seconds.
+  const tickUs =
+    tickSeconds.map((s) => s * 1e6).find((us) => us >= minTickUs && (length / us) * tickPitch <= width - left) ?? length;
   const firstTick = Math.ceil(begin / tickUs) * tickUs - begin;
   return {
     left,

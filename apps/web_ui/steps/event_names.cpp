@@ -9,7 +9,7 @@ std::string event_names::type_of(std::string_view kind, std::string_view from, s
   std::string type{kind};
   for (auto actor : {from, to}) {
     auto role = actor.substr(0, actor.find(' '));
-    auto has_actor_id = role == "scout" || role == "commander"; // That id differs between runs.
+    auto has_actor_id = role == "scout" || role == "commander"; // Their ids differ between runs.
     if (!actor.empty())
       type.append(".").append(has_actor_id ? role : actor);
   }

@@ -1,4 +1,4 @@
-// What a message carries for clients, so that no viewer has to read that from a text.
+// The commands and replies in a message, so that no viewer has to read them from a text.
 #pragma once
 
 #include "synod/actors/role/hosting/step_observer.hpp"

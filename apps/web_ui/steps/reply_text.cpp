@@ -1,5 +1,7 @@
 #include "synod/apps/web_ui/steps/reply_text.hpp"
 
+#include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <cstdint>
 #include <format>
@@ -15,6 +17,10 @@ std::optional<std::string> check_typed_command(std::string_view command) {
     return "expected a command, such as SET greeting hello";
   if (command.find_first_of(std::string_view{"\r\n\0", 3}) != command.npos)
     return R"(expected a command of one line; write a line break as \n between double quotes)";
+  std::string name{command.substr(first, command.find_first_of(" \t", first) - first)};
+  std::ranges::transform(name, name.begin(), [](unsigned char letter) { return std::toupper(letter); });
+  if (name == "MULTI" || name == "WATCH" || name == "SELECT")
+    return std::format("each command gets its own connection, so {} would have no effect; use redis-cli", name);
   return std::nullopt;
 }
 

@@ -14,7 +14,8 @@ TEST_CASE("a reply becomes text only when it is complete") {
 TEST_CASE("a typed command is refused unless it can be sent as it is") {
   for (auto& command : {std::string{"SET url http:"}, std::string{" GET k "}, std::string(1000, 'x')})
     CHECK(!check_typed_command(command));
-  for (auto& command : {std::string{" \t"}, std::string{"GET a\nFLUSHALL"}, std::string{"*2"}, std::string(1001, 'x')})
+  for (auto& command :
+       {std::string{" \t"}, std::string{"GET a\nFLUSHALL"}, std::string{"*2"}, std::string{" select 2"}, std::string(1001, 'x')})
     CHECK(check_typed_command(command));
 }
 
