@@ -299,6 +299,11 @@ template <class T>
 reply_value to_packed_reply(const T& value, const known_fields& known = {}) {
   if constexpr (internal::is_bytes<T>) { // Saves a copy.
     return {reply_value::kind::bulk, 0, encoding::to_argument(value, false)};
+  } else if constexpr (std::is_integral_v<T> && !std::is_same_v<T, char> && !internal::has_codec<T>) {
+    // Packing would add 5 % to the instructions of a small call.
+    auto number = static_cast<int64_t>(value); // NOLINT(bugprone-signed-char-misuse): an int8_t keeps its sign.
+    auto shape = std::is_unsigned_v<T> && number < 0 ? reply_value::meaning::big_number : reply_value::meaning::plain;
+    return {.type = reply_value::kind::integer, .integer = number, .shape = shape};
   } else {
     auto write = [&](size_t depth) {
       internal::result_writer out{known};
