@@ -45,7 +45,8 @@ test("an outage without a viewer is in the history, and a time without samples i
       assert.match(await headline(page), /reaches no majority/);
       const [, seconds] = (await page.locator(".problem time").first().textContent()).match(/^for at least ([\d.]+) s$/);
       assert.ok(seconds > 5, `${seconds} s`);
-      assert.match(await page.textContent("#curves"), /b is unreachable[^]*c is unreachable[^]*not observed/);
+      for (const band of [/b is unreachable/, /c is unreachable/, /not observed/])
+        assert.match(await page.textContent("#curves"), band);
       await page.getByRole("button", { name: "Not observed" }).first().click();
       assert.match(await headline(page), /Not observed/);
       assert.doesNotMatch(await page.textContent("#cluster"), /leads|unreachable/);

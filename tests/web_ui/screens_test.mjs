@@ -33,21 +33,20 @@ async function onEachScreen(page, name, check) {
 /** Fails unless a click at the middle of each element would reach it, without scrolling. */
 async function assertInView(page, where, ...selectors) {
   for (const selector of selectors) {
-    const isReached = await page
-      .locator(selector)
-      .first()
-      .evaluate((part) => {
-        const { left, top, width, height } = part.getBoundingClientRect(),
-          found = document.elementFromPoint(left + width / 2, top + height / 2);
-        return part.contains(found) || (part instanceof SVGElement && part.closest("section, #picture").contains(found));
-      });
+    // A live page replaces its elements, so the search and the check must be one step.
+    const isReached = await page.evaluate((wanted) => {
+      const part = [...document.querySelectorAll(wanted)].at(wanted.endsWith(".values") ? -1 : 0),
+        { left, top, width, height } = part.getBoundingClientRect(),
+        found = document.elementFromPoint(left + width / 2, top + height / 2);
+      return part.contains(found) || (part instanceof SVGElement && part.closest("section, #picture").contains(found));
+    }, selector);
     assert.ok(isReached, `${selector} is out of view: ${where}`);
   }
 }
 
 const checkProtocol = (page) => async (width, where) => {
   await assertInView(page, where, "#story h1", "#diagram .now", "#diagram .chosen.current", '[data-move="forward"]', "#play");
-  if (width >= 960) await assertInView(page, where, "#slots .values >> nth=-1");
+  if (width >= 960) await assertInView(page, where, "#slots .values");
   await assertLegible(page, 0);
 };
 

@@ -124,6 +124,7 @@ export function refineLayer(frame) {
     if (!was) housekeepingSlots[is.housekeeping ? "add" : "delete"](is.slot);
   if (frame.firstHop && !frame.firstHop.isImportant) frame.firstHop.layer = "details";
   summarizeCatchUp(frame);
+  const isSummary = frame.catchUp && frame.catchUp.first !== frame; // Its own slot says nothing about the others.
   if (frame.violation || frame.countsTwice) frame.layer = undefined;
-  else if (!frame.layer && !frame.forged && isHousekeeping(frame)) frame.layer = "housekeeping";
+  else if (!frame.layer && !frame.forged && !isSummary && isHousekeeping(frame)) frame.layer = "housekeeping";
 }

@@ -61,7 +61,8 @@ function go(wantedStep, wantedScene) {
   show(element("origin"), originOf(scenario));
   show(element("story"), html`<h1>${withColours(what)}</h1><p>${why}</p>`);
   show(element("picture"), picture(runs[step], past, event, wideScreen.matches));
-  document.querySelector("#picture .acts")?.scrollIntoView({ block: "nearest" }); // A small screen shows only a part.
+  // A small screen shows only a part of the picture.
+  [...document.querySelectorAll("#picture .acts")].at(-1)?.scrollIntoView({ block: "nearest" });
   Object.assign(element("scene"), { max: last, value: scene });
   element("back").disabled = step === 0 && scene === 0;
   element("next").textContent = nextButtonLabel();
