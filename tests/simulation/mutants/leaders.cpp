@@ -337,7 +337,7 @@ std::vector<mutant> wrong_leaders() {
      with_options([](auto& item) { item.incarnation = 1; })},
     {"asks-new-acceptors", "a leader uses a new configuration's acceptors for earlier slots", "members",
      with_filter<of_performed<with_only_the_latest>>},
-    {"counts-old-votes", "a leader counts the votes of a configuration for the next one's slots", "R1",
+    {"counts-old-votes", "a leader counts the votes of a configuration for the next one's slots", "majority",
      with_filter<of_performed<with_the_acceptors_before>>},
     {"lease-kept-beyond-its-bound", "a leader holds its lease for four times as long as acceptors grant it", "lease",
      with_options([](auto& item) { item.leasing.length *= 4; }), "cut,partition,duel"},
