@@ -76,7 +76,7 @@ test("the tour fits on each screen, with legible labels", () =>
     await awaitHeadline(page, /can fail too/);
     await pressUntil(page, "ArrowRight", /proposes SET color orange.*\d\.$/);
     await onEachScreen(page, "tour", async (_, where) => {
-      await assertInView(page, where, "#story h1", "#picture .state", "#next", '#steps [aria-current="step"]');
+      await assertInView(page, where, "#story h1", "#picture .state", "#next", "#picture .node-card .acts");
       const { height } = await page.locator("#picture .state text").first().boundingBox();
       assert.ok(height >= 13, `a label has ${height} pixels: ${where}`);
     });
