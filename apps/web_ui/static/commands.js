@@ -6,10 +6,10 @@ import { commandOf, nodeOf, recording, slotOf } from "./recording.js";
 /**
  * `start` and `end` are steps of its client, if the recording has those. Otherwise they are steps of a replica. `end` is a gap if
  * the reply is omitted. `request` is the latest step in which a replica receives it.
- * @typedef {{ text: string, number: number, start: Frame, end?: Frame, hasClient: boolean, request?: Frame }} Command
+ * @typedef {{ text: string, start: Frame, end?: Frame, hasClient: boolean, request?: Frame }} Command
  */
 
-/** @type {Command[]} In the order of their starts. `number` is the index. */
+/** @type {Command[]} In the order of their starts. */
 export const commands = [];
 /** @type {Map<string, Map<number, Command>>} The commands without a replica's reply, by sequence and number. */
 const inFlight = new Map();
@@ -57,7 +57,7 @@ export const commandStartedBy = (frame) => frame.tracked.find(({ start }) => sta
  * @param {boolean} hasClient
  */
 function startCommand(start, hasClient) {
-  const command = { text: start.text, number: commands.length, start, hasClient };
+  const command = { text: start.text, start, hasClient };
   commands.push(command);
   return command;
 }
