@@ -1,7 +1,7 @@
 find_package(Boost CONFIG REQUIRED)
 find_package(nlohmann_json REQUIRED)
 
-add_library(synod STATIC)
+add_library(synod STATIC) # apps/library/ adds the rest.
 add_library(synod::synod ALIAS synod)
 target_link_libraries(synod PUBLIC synod_messages spdlog::spdlog absl::flat_hash_set PRIVATE synod::boost_context synod::caf_io synod::crypto synod::ssl synod::toml synod::uring synod::uv $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:Boost::boost> $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 find_path(SYNOD_SIP_HASH_INCLUDE highwayhash/sip_hash.h REQUIRED) # SipHash needs only this header.
@@ -14,29 +14,17 @@ set_source_files_properties(transport/tcp.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS
 
 # A source belongs to the first group that names it. The groups that take longest come first, so that the CPUs finish at about the
 # same time.
-synod_sources(synod GROUP process COLD node/command_line node/config node/logging node/process)
-synod_sources(synod GROUP members COLD node/actor node/links node/members node/health node/restore node/admin)
+synod_sources(synod GROUP members COLD node/actor node/links node/members node/health)
+synod_sources(synod GROUP config COLD node/config)
 synod_sources(synod GROUP io node/storage/local_*.cpp transport)
-synod_sources(synod GROUP setup COLD node role/cluster.cpp role/machine/key_groups.cpp role/options.cpp role/registry.cpp
+synod_sources(synod GROUP setup COLD node/storage role/cluster.cpp role/machine/key_groups.cpp role/options.cpp role/registry.cpp
   role/units.cpp role/user_table.cpp role/machine/layout.cpp role/hosting/message_types.cpp role/descriptions/slot_description.cpp http)
 synod_sources(synod GROUP acceptor role acceptor client)
 synod_sources(synod GROUP replica replica)
 synod_sources(synod GROUP leader leader)
-synod_sources(synod GROUP library library/*.cpp trees)
-synod_sources(synod GROUP roles COLD library/roles)
-synod_sources(synod GROUP embedding COLD library/embedding)
 
-synod_public_headers(synod role state_machine synod)
 synod_headers(synod client client.hpp client_session.hpp operation_buffer.hpp replica_latencies.hpp replica_selector.hpp
   reply_stopwatch.hpp write_window.hpp)
-synod_headers(synod library byte_map.hpp call_backend.hpp capnp_messages.hpp command_encoding.hpp encoded_types.hpp encoding.hpp
-  errors.hpp future.hpp local_result.hpp machine.hpp map.hpp ordered_keys.hpp result_encoding.hpp subscription.hpp tenure.hpp type_checks.hpp
-  type_facts.hpp typed_client.hpp)
-synod_headers(synod library/embedding backup_files.hpp cluster_options.hpp connect.hpp group_clients.hpp local_cluster.hpp local_groups.hpp node.hpp
-  node_groups.hpp run.hpp storage_files.hpp)
-synod_headers(synod library/roles client_connection.hpp export_file.hpp learner.hpp role.hpp role_of.hpp
-  handler_errors.hpp interceptor.hpp relay.hpp standard_types.hpp stored.hpp)
-synod_headers(synod node/process built_in.hpp)
 synod_headers(synod role cluster.hpp definition.hpp digest.hpp disk.hpp environment.hpp events.hpp leader_info.hpp memory_budget.hpp
   machine_definition.hpp options.hpp paxos_event.hpp paxos_hooks.hpp progress.hpp registry.hpp remote_actors.hpp sockets.hpp
   storage_format.hpp timing.hpp units.hpp user_table.hpp)
@@ -47,4 +35,3 @@ synod_headers(synod role/machine command_table.hpp key_groups.hpp machine_attemp
   machine_traits.hpp machine_wrapper.hpp reply.hpp self_raising.hpp snapshot_sink.hpp snapshot_source.hpp state_machine.hpp
   state_preview.hpp)
 synod_headers(synod role/running fiber.hpp loop_activity.hpp retry_gate.hpp)
-synod_headers(synod trees tree.hpp tree_builder.hpp tree_nodes.hpp)

@@ -6,6 +6,7 @@ if(SYNOD_APPS AND SYNOD_STORE AND SYNOD_MIMALLOC)
   set(allocator synod::mimalloc)
 endif()
 
+add_subdirectory(library)
 add_subdirectory(store)
 add_subdirectory(web_ui)
 if(TARGET synod::sqlite3)

@@ -1,14 +1,11 @@
 #include "synod/apps/control/backup.hpp"
 
-#include "synod/actors/node/admin/status_request.hpp"
 #include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/apps/control/each_group.hpp"
 #include "synod/apps/control/group_paths.hpp"
 #include "synod/apps/control/table.hpp"
+#include "synod/apps/library/admin/status_request.hpp"
 
-#include "synod/actors/node/admin/snapshot_fetch.hpp"
-#include "synod/actors/node/command_line/command_line.hpp"
-#include "synod/actors/node/command_line/terminal_progress.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
@@ -17,6 +14,9 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/actors/transport/system_config.hpp"
+#include "synod/apps/library/admin/snapshot_fetch.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
+#include "synod/apps/library/command_line/terminal_progress.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>

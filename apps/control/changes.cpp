@@ -1,15 +1,15 @@
 #include "synod/apps/control/changes.hpp"
 
-#include "synod/actors/node/admin/status_request.hpp"
 #include "synod/apps/control/each_group.hpp"
 #include "synod/apps/control/table.hpp"
+#include "synod/apps/library/admin/status_request.hpp"
 
-#include "synod/actors/node/admin/goals.hpp"
-#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/members/change_requests.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
+#include "synod/apps/library/admin/goals.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/messages/roles.hpp"
 
 #include <nlohmann/json.hpp>

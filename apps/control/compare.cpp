@@ -1,12 +1,12 @@
 #include "synod/apps/control/compare.hpp"
 
-#include "synod/actors/node/admin/status_request.hpp"
 #include "synod/apps/control/table.hpp"
+#include "synod/apps/library/admin/status_request.hpp"
 
-#include "synod/actors/node/admin/node_connection.hpp"
-#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/transport/system_config.hpp"
+#include "synod/apps/library/admin/node_connection.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/messages/facts.hpp"
 #include "synod/messages/roles.hpp"
 

@@ -3,7 +3,7 @@
 #include "synod/apps/control/changes.hpp"
 #include "synod/apps/control/table.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 
 #include <nlohmann/json.hpp>
 

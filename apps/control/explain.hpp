@@ -1,7 +1,7 @@
 // synod-ctl explain.
 #pragma once
 
-#include "synod/actors/node/admin/status_request.hpp"
+#include "synod/apps/library/admin/status_request.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 

@@ -1,7 +1,6 @@
 #include "synod/apps/control/group_paths.hpp"
 
 #include "synod/actors/node/config/groups.hpp"
-#include "synod/actors/node/restore/restore.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/group_directories.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
@@ -10,6 +9,7 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
+#include "synod/apps/library/restore/restore.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,14 +1,14 @@
 #include "synod/apps/control/ok_to_stop.hpp"
 
-#include "synod/actors/node/admin/status_request.hpp"
 #include "synod/apps/control/each_group.hpp"
 #include "synod/apps/control/table.hpp"
+#include "synod/apps/library/admin/status_request.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/config/credentials.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/health/ok_to_stop.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -2,14 +2,14 @@
 
 #include "synod/apps/control/table.hpp"
 
-#include "synod/actors/node/admin/node_connection.hpp"
-#include "synod/actors/node/command_line/command_line.hpp"
-#include "synod/actors/node/command_line/terminal_progress.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
+#include "synod/apps/library/admin/node_connection.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
+#include "synod/apps/library/command_line/terminal_progress.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>

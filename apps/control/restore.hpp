@@ -1,13 +1,13 @@
 // synod-ctl restore.
 #pragma once
 
-#include "synod/actors/node/restore/survivors.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
+#include "synod/apps/library/restore/survivors.hpp"
 
 namespace synod::ctl {
 
-// These functions run the restores of actors/node/restore/ on the local disk. They print the result and return the exit status.
+// These functions run the restores of apps/library/restore/ on the local disk. They print the result and return the exit status.
 
 int restore_backup(const registry& known, const cluster& file, const std::filesystem::path& backup,
                    const std::filesystem::path& directory, bool json);

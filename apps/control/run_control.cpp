@@ -1,6 +1,5 @@
 #include "synod/apps/control/run_control.hpp"
 
-#include "synod/actors/node/admin/status_request.hpp"
 #include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/apps/control/backup.hpp"
 #include "synod/apps/control/changes.hpp"
@@ -13,16 +12,17 @@
 #include "synod/apps/control/secrets.hpp"
 #include "synod/apps/control/status.hpp"
 #include "synod/apps/control/table.hpp"
+#include "synod/apps/library/admin/status_request.hpp"
 #include "synod/apps/store/import/import.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
-#include "synod/actors/node/command_line/terminal_progress.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/verify.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
+#include "synod/apps/library/command_line/terminal_progress.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>

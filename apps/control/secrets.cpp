@@ -2,10 +2,10 @@
 
 #include "synod/apps/control/table.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/role/digest.hpp"
 #include "synod/actors/role/user_table.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>

@@ -1,7 +1,7 @@
 // synod-ctl status.
 #pragma once
 
-#include "synod/actors/node/admin/status_request.hpp"
+#include "synod/apps/library/admin/status_request.hpp"
 
 #include "synod/actors/node/health/cluster_status.hpp"
 

@@ -1,7 +1,7 @@
 #include "synod/apps/simulation/program_options.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/apps/simulation/view/requested_run.hpp"
 #include "synod/messages/versions.hpp"
 

@@ -1,9 +1,9 @@
 #include "synod/apps/simulation/simulator.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
+#include "synod/apps/library/process/built_in.hpp"
 #include "synod/apps/simulation/program_options.hpp"
 #include "synod/apps/simulation/runs/processes.hpp"
 #include "synod/apps/simulation/runs/shrink.hpp"

@@ -1,7 +1,7 @@
 #include "synod/apps/sqlite/checkpoints.hpp"
 
-#include "synod/actors/library/encoding.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/apps/library/encoding.hpp"
 
 #include <spdlog/fmt/fmt.h>
 

@@ -1,7 +1,7 @@
 // Copies the WAL into the database file.
 #pragma once
 
-#include "synod/actors/library/embedding/storage_files.hpp"
+#include "synod/apps/library/embedding/storage_files.hpp"
 #include "synod/apps/sqlite/connection.hpp"
 
 namespace synod::sqlite {

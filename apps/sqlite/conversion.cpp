@@ -1,7 +1,7 @@
 #include "synod/apps/sqlite/conversion.hpp"
 
-#include "synod/actors/library/embedding/backup_files.hpp"
-#include "synod/actors/library/embedding/storage_files.hpp"
+#include "synod/apps/library/embedding/backup_files.hpp"
+#include "synod/apps/library/embedding/storage_files.hpp"
 #include "synod/apps/sqlite/database.hpp"
 #include "synod/apps/sqlite/dump.hpp"
 #include "synod/apps/sqlite/dump_text.hpp"

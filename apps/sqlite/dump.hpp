@@ -1,8 +1,8 @@
 // The snapshot of an SQLite database.
 #pragma once
 
-#include "synod/actors/library/encoding.hpp"
 #include "synod/actors/role/machine/snapshot_source.hpp"
+#include "synod/apps/library/encoding.hpp"
 #include "synod/apps/sqlite/file_system.hpp"
 #include "synod/apps/sqlite/options.hpp"
 #include "synod/apps/sqlite/schema.hpp"

@@ -1,7 +1,7 @@
 #include "synod/apps/sqlite/next_file.hpp"
 
-#include "synod/actors/library/embedding/storage_files.hpp"
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/apps/library/embedding/storage_files.hpp"
 #include "synod/apps/sqlite/dump.hpp"
 #include "synod/apps/sqlite/file_system.hpp"
 #include "synod/apps/sqlite/mark_table.hpp"

@@ -1,7 +1,7 @@
 // The options of a replicated SQLite database, with the user's SQL functions.
 #pragma once
 
-#include "synod/actors/library/machine.hpp"
+#include "synod/apps/library/machine.hpp"
 #include "synod/apps/sqlite/values.hpp"
 
 namespace synod::sqlite {

@@ -1,7 +1,7 @@
 // Keeps users' SQL deterministic, and within its command.
 #pragma once
 
-#include "synod/actors/library/machine.hpp"
+#include "synod/apps/library/machine.hpp"
 #include "synod/apps/sqlite/connection.hpp"
 #include "synod/apps/sqlite/search_guard.hpp"
 #include "synod/apps/sqlite/tokens.hpp"

@@ -1,8 +1,8 @@
 // Converts between C++ values and those of SQLite.
 #pragma once
 
-#include "synod/actors/library/encoded_types.hpp"
-#include "synod/actors/library/errors.hpp"
+#include "synod/apps/library/encoded_types.hpp"
+#include "synod/apps/library/errors.hpp"
 
 #include <span>
 #include <string_view>

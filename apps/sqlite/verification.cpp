@@ -1,6 +1,6 @@
 #include "synod/apps/sqlite/verification.hpp"
 
-#include "synod/actors/library/errors.hpp"
+#include "synod/apps/library/errors.hpp"
 #include "synod/apps/sqlite/page_checksum.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -1,7 +1,7 @@
 // Adds the gateway to a program. Link `synod::gateway`.
 #pragma once
 
-#include "synod/actors/node/process/built_in.hpp"
+#include "synod/apps/library/process/built_in.hpp"
 
 namespace synod {
 

@@ -1,7 +1,7 @@
 // The data and the controls of synod-dev's web UI.
 #pragma once
 
-#include "synod/actors/node/process/web_ui_factory.hpp"
+#include "synod/apps/library/process/web_ui_factory.hpp"
 #include "synod/apps/web_ui/health_source.hpp"
 
 #include <deque>

@@ -1,7 +1,7 @@
 // Adds the web UI to a program. Link `synod::web_ui`.
 #pragma once
 
-#include "synod/actors/node/process/built_in.hpp"
+#include "synod/apps/library/process/built_in.hpp"
 
 namespace synod {
 

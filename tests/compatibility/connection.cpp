@@ -3,7 +3,6 @@
 
 #include "../unit/test_environment.hpp"
 
-#include "synod/actors/library/roles/role_of.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
 #include "synod/actors/transport/basp_codec.hpp"
@@ -12,6 +11,7 @@
 #include "synod/actors/transport/link_handshake.hpp"
 #include "synod/actors/transport/link_middleman.hpp"
 #include "synod/actors/transport/system_config.hpp"
+#include "synod/apps/library/roles/role_of.hpp"
 
 #include <absl/strings/escaping.h>
 #include <spdlog/fmt/ranges.h>

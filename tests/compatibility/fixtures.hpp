@@ -4,8 +4,8 @@
 #include "synod/messages/precompiled.hpp"
 
 #include "synod/actors/acceptor/log/log_segments.hpp"
-#include "synod/actors/node/restore/restore.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/apps/library/restore/restore.hpp"
 
 namespace synod::fixtures {
 

@@ -3,14 +3,14 @@
 
 #include "../unit/temporary_directory.hpp"
 
-#include "synod/actors/library/roles/checkpointed_file.hpp"
-#include "synod/actors/library/roles/export_file.hpp"
-#include "synod/actors/library/roles/relay.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/storage/verify.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/machine/key_groups.hpp"
+#include "synod/apps/library/roles/checkpointed_file.hpp"
+#include "synod/apps/library/roles/export_file.hpp"
+#include "synod/apps/library/roles/relay.hpp"
 #include "synod/apps/store/with_gateway.hpp"
 #include "synod/apps/store/with_store.hpp"
 

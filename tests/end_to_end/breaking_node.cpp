@@ -6,10 +6,10 @@
 //        breaking-node call CLUSTER-FILE MACHINE HOW prints the outcome of the command, as the library's client sees it
 //        breaking-node embedded DIRECTORY HOW        likewise, with a node that has its own `node_options`
 //        breaking-node local HOW                     likewise, with a `local_cluster`
-#include "synod/actors/library/embedding/run.hpp"
 #include "synod/actors/role/machine/machine_wrapper.hpp"
 #include "synod/actors/role/machine_definition.hpp"
 #include "synod/apps/control/run_control.hpp"
+#include "synod/apps/library/embedding/run.hpp"
 #include "synod/apps/store/with_gateway.hpp"
 #include "synod/sqlite.hpp"
 #include "synod/synod.hpp"

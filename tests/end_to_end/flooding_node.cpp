@@ -1,7 +1,7 @@
 // synod-node with a role that sends 1 GiB to its peer on every other node, much faster than a slow network can carry it.
-#include "synod/actors/library/embedding/run.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
+#include "synod/apps/library/embedding/run.hpp"
 #include "synod/apps/store/with_gateway.hpp"
 #include "synod/apps/store/with_store.hpp"
 #include "synod/messages/status.hpp"

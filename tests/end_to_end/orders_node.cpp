@@ -1,8 +1,8 @@
 // synod-node with the state machine "orders". Environment variables select the release (apps/simulation/plan/orders.hpp).
-#include "synod/actors/library/embedding/run.hpp"
-#include "synod/actors/library/roles/relay.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/machine/machine_wrapper.hpp"
+#include "synod/apps/library/embedding/run.hpp"
+#include "synod/apps/library/roles/relay.hpp"
 #include "synod/apps/simulation/plan/orders.hpp"
 #include "synod/apps/store/with_gateway.hpp"
 #include "synod/apps/store/with_store.hpp"

@@ -376,7 +376,7 @@ def test_the_role_tutorial_quotes_the_examples(title, file, language):
 
 @pytest.mark.main_use
 def test_the_experiments_are_quoted_from_their_sources():
-    files = [*ROOT.glob("apps/examples/experiments/*.hpp"), ROOT / "actors/library/roles/relay.cpp"]
+    files = [*ROOT.glob("apps/examples/experiments/*.hpp"), ROOT / "apps/library/roles/relay.cpp"]
     sources = "".join(file.read_text() for file in files)
     assert {block in sources for block in blocks(EXPERIMENTS, *sections(EXPERIMENTS), language="cpp")} == {True}
 
@@ -399,7 +399,7 @@ def test_the_database_in_the_readme_is_that_of_the_guide():
 
 @pytest.mark.main_use
 def test_the_actor_and_the_coroutine_of_the_guide_are_those_of_a_unit_test():
-    source = (ROOT / "tests/unit/actors/library/embedding/own_threads_test.cpp").read_text()
+    source = (ROOT / "tests/unit/apps/library/embedding/own_threads_test.cpp").read_text()
     assert [
         block in source
         for block in blocks("config/manual/reference/library.md", "Your own actors and coroutines", language="cpp")

@@ -4,8 +4,8 @@
 //        sql-node load CLUSTER-FILE CLIENTS        transfers between the accounts 0 to 999 until standard input ends
 #include "ledger/ledger.hpp"
 
-#include "synod/actors/library/embedding/run.hpp"
 #include "synod/apps/control/run_control.hpp"
+#include "synod/apps/library/embedding/run.hpp"
 #include "synod/apps/store/with_gateway.hpp"
 #include "synod/synod.hpp"
 

@@ -1,5 +1,5 @@
 // Nodes and clients as global variables: they start before `main`, survive a child that exits, and work after `main` returns.
-#include "actors/library/embedding/embedded_fixture.hpp"
+#include "apps/library/embedding/embedded_fixture.hpp"
 
 #include <sys/wait.h>
 

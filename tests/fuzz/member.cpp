@@ -5,10 +5,10 @@
 #include "test_environment.hpp"
 
 #include "synod/actors/client/client.hpp"
-#include "synod/actors/library/roles/relay.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
+#include "synod/apps/library/roles/relay.hpp"
 #include "synod/apps/simulation/world/simulated_disk.hpp"
 #include "synod/apps/store/with_gateway.hpp"
 #include "synod/apps/store/with_store.hpp"

@@ -1,9 +1,9 @@
 // A state machine on disk, for scenarios and mutants. Its database is one file.
 #pragma once
 
-#include "synod/actors/library/machine.hpp"
 #include "synod/actors/role/machine/machine_attempt.hpp"
 #include "synod/actors/role/machine/snapshot_source.hpp"
+#include "synod/apps/library/machine.hpp"
 #include "synod/apps/simulation/hosts/simulated_worker.hpp"
 
 #include <fstream>

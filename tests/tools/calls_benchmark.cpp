@@ -2,9 +2,9 @@
 // Usage: calls-benchmark DIRECTORY [ROUNDS]     the directory must not exist, and is deleted at the end
 //        calls-benchmark --batches              the load for tests/tools/instructions
 #include "synod/actors/client/client.hpp"
-#include "synod/actors/node/process/built_in.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
+#include "synod/apps/library/process/built_in.hpp"
 #include "synod/synod.hpp"
 
 #include <spdlog/fmt/fmt.h>

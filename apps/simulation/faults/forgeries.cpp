@@ -1,6 +1,6 @@
 #include "synod/apps/simulation/faults/forgeries.hpp"
 
-#include "synod/actors/library/roles/diverted_message.hpp"
+#include "synod/apps/library/roles/diverted_message.hpp"
 
 namespace synod::simulation {
 

@@ -1,6 +1,6 @@
 #include "synod/apps/simulation/hosts/mounted_directory.hpp"
 
-#include "synod/actors/library/embedding/storage_files.hpp"
+#include "synod/apps/library/embedding/storage_files.hpp"
 
 namespace synod::simulation {
 

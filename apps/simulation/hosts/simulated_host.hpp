@@ -2,9 +2,9 @@
 #pragma once
 
 #include "synod/actors/node/health/node_report.hpp"
-#include "synod/actors/node/process/startup.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
+#include "synod/apps/library/process/startup.hpp"
 #include "synod/apps/simulation/checks/invariants.hpp"
 #include "synod/apps/simulation/hosts/disk_queue.hpp"
 #include "synod/apps/simulation/hosts/host_clocks.hpp"

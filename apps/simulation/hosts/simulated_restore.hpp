@@ -1,7 +1,7 @@
 // Runs the real restore on copies of simulated disks.
 #pragma once
 
-#include "synod/actors/node/restore/survivors.hpp"
+#include "synod/apps/library/restore/survivors.hpp"
 #include "synod/apps/simulation/hosts/simulated_host.hpp"
 
 #include <span>

@@ -1,10 +1,10 @@
 #include "synod/apps/simulation/hosts/user_roles.hpp"
 
-#include "synod/actors/library/replies.hpp"
-#include "synod/actors/library/roles/export_file.hpp"
-#include "synod/actors/library/roles/singleton_host.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/hosting/hosted_flag.hpp"
+#include "synod/apps/library/replies.hpp"
+#include "synod/apps/library/roles/export_file.hpp"
+#include "synod/apps/library/roles/singleton_host.hpp"
 #include "synod/apps/simulation/plan/workload.hpp"
 
 namespace synod::simulation {

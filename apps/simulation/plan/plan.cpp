@@ -1,11 +1,11 @@
 #include "synod/apps/simulation/plan/plan.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
 #include "synod/actors/transport/link_lanes.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/apps/simulation/plan/workload.hpp"
 
 #include <spdlog/fmt/fmt.h>

@@ -1,10 +1,10 @@
 // The commands and checks with which a user's state machine is simulated.
 #pragma once
 
-#include "synod/actors/library/machine.hpp"
 #include "synod/actors/role/cluster.hpp"
 #include "synod/actors/role/machine/machine_context.hpp"
 #include "synod/actors/role/machine_definition.hpp"
+#include "synod/apps/library/machine.hpp"
 #include "synod/apps/simulation/plan/random_stream.hpp"
 
 #include <functional>

@@ -1,6 +1,6 @@
 #include "synod/apps/simulation/runs/processes.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 
 #include <poll.h>
 #include <signal.h>

@@ -1,11 +1,11 @@
 #include "synod/apps/simulation/view/view.hpp"
 
 #include "synod/actors/http/monitor_actor.hpp"
-#include "synod/actors/node/command_line/command_line.hpp"
-#include "synod/actors/node/logging/logging.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/socket_server.hpp"
 #include "synod/actors/transport/system_config.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
+#include "synod/apps/library/logging/logging.hpp"
 #include "synod/apps/simulation/view/requested_run.hpp"
 #include "synod/apps/web_ui/static_source.hpp"
 #include "synod/apps/web_ui/status_json.hpp"

@@ -1,6 +1,6 @@
 #include "synod/apps/simulation/workloads/local_readers.hpp"
 
-#include "synod/actors/library/replies.hpp"
+#include "synod/apps/library/replies.hpp"
 #include "synod/apps/simulation/checks/history.hpp"
 #include "synod/messages/reserved_commands.hpp"
 

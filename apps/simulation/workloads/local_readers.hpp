@@ -1,7 +1,7 @@
 // Simulated programs that read at their own node.
 #pragma once
 
-#include "synod/actors/library/call_queue.hpp"
+#include "synod/apps/library/call_queue.hpp"
 #include "synod/apps/simulation/hosts/simulated_host.hpp"
 
 #include <map>

@@ -1,5 +1,5 @@
-#include "synod/actors/node/command_line/command_line.hpp"
-#include "synod/actors/node/command_line/terminal_progress.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
+#include "synod/apps/library/command_line/terminal_progress.hpp"
 #include "synod/apps/sqlite/conversion.hpp"
 #include "synod/messages/versions.hpp"
 

@@ -1,7 +1,7 @@
 #include "synod/apps/store/collections/sorted_set.hpp"
 
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
-#include "synod/actors/trees/tree_builder.hpp"
+#include "synod/apps/library/trees/tree_builder.hpp"
 #include "synod/apps/store/collections/members.hpp"
 
 #include <endian.h>

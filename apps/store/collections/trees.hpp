@@ -1,7 +1,7 @@
 // The container behind all collection types.
 #pragma once
 
-#include "synod/actors/trees/tree.hpp"
+#include "synod/apps/library/trees/tree.hpp"
 
 namespace synod::redis {
 

@@ -1,5 +1,5 @@
 // Intersections, unions and differences of sets.
-#include "synod/actors/trees/tree_builder.hpp"
+#include "synod/apps/library/trees/tree_builder.hpp"
 #include "synod/apps/store/collections/members.hpp"
 #include "synod/apps/store/commands/parsing.hpp"
 #include "synod/apps/store/commands/replies.hpp"

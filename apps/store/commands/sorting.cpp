@@ -1,5 +1,5 @@
 // SORT and SORT_RO.
-#include "synod/actors/trees/tree_builder.hpp"
+#include "synod/apps/library/trees/tree_builder.hpp"
 #include "synod/apps/store/collections/members.hpp"
 #include "synod/apps/store/commands/parsing.hpp"
 #include "synod/apps/store/commands/replies.hpp"

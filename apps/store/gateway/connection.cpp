@@ -1,6 +1,6 @@
 #include "synod/apps/store/gateway/connection.hpp"
 
-#include "synod/actors/library/errors.hpp"
+#include "synod/apps/library/errors.hpp"
 #include "synod/apps/store/gateway/json_arguments.hpp"
 #include "synod/apps/store/gateway/wait_commands.hpp"
 #include "synod/apps/store/protocol/redis_text.hpp"

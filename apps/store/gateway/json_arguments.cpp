@@ -1,7 +1,7 @@
 #include "synod/apps/store/gateway/json_arguments.hpp"
 
-#include "synod/actors/library/encoding.hpp"
 #include "synod/actors/role/machine/command_table.hpp"
+#include "synod/apps/library/encoding.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>

@@ -1,8 +1,8 @@
 // Lets Redis clients pass lists and structs to a typed state machine as JSON.
 #pragma once
 
-#include "synod/actors/library/type_facts.hpp"
 #include "synod/actors/role/machine/state_machine.hpp"
+#include "synod/apps/library/type_facts.hpp"
 
 #include <string>
 #include <vector>

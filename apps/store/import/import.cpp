@@ -1,9 +1,9 @@
 #include "synod/apps/store/import/import.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/certificates.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/apps/store/import/key_copier.hpp"
 #include "synod/apps/store/import/server_info.hpp"
 #include "synod/apps/store/import/source_follower.hpp"

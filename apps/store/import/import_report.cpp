@@ -1,7 +1,7 @@
 #include "synod/apps/store/import/import_report.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/role/descriptions/message_description.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>

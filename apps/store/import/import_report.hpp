@@ -1,7 +1,7 @@
 // The output of `synod-ctl import`.
 #pragma once
 
-#include "synod/actors/node/command_line/terminal_progress.hpp"
+#include "synod/apps/library/command_line/terminal_progress.hpp"
 
 #include <chrono>
 #include <optional>

@@ -1,7 +1,7 @@
 #include "synod/apps/store/import/key_copier.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/apps/store/protocol/store_contract.hpp"
 
 #include <spdlog/fmt/fmt.h>

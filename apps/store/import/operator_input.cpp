@@ -1,6 +1,6 @@
 #include "synod/apps/store/import/operator_input.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/apps/store/import/redis_client.hpp"
 
 #include <poll.h>

@@ -1,6 +1,6 @@
 #include "synod/apps/store/import/source_follower.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/apps/store/import/server_info.hpp"
 #include "synod/apps/store/import/write_pause.hpp"
 

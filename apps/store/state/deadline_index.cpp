@@ -1,7 +1,7 @@
 #include "synod/apps/store/state/deadline_index.hpp"
 
 #include "synod/actors/role/diagnostics/check_invariant.hpp"
-#include "synod/actors/trees/tree_builder.hpp"
+#include "synod/apps/library/trees/tree_builder.hpp"
 #include "synod/apps/store/protocol/packing.hpp"
 #include "synod/apps/store/state/shards.hpp"
 

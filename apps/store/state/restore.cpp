@@ -1,5 +1,5 @@
 // Reads snapshots of the key-value state machine, as snapshot_format.hpp describes.
-#include "synod/actors/trees/tree_builder.hpp"
+#include "synod/apps/library/trees/tree_builder.hpp"
 #include "synod/apps/store/state/machine.hpp"
 #include "synod/apps/store/state/snapshot_format.hpp"
 #include "synod/apps/store/state/store_loader.hpp"

@@ -2,12 +2,12 @@
 #include "load.hpp"
 #include "report.hpp"
 
-#include "synod/actors/node/command_line/command_line.hpp"
-#include "synod/actors/node/command_line/terminal_progress.hpp"
 #include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/units.hpp"
 #include "synod/actors/transport/certificates.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
+#include "synod/apps/library/command_line/terminal_progress.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <CLI/CLI.hpp>

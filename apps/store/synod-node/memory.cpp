@@ -1,5 +1,5 @@
 // Configures mimalloc, the allocator of the server programs.
-#include "synod/actors/node/process/memory_limits.hpp"
+#include "synod/apps/library/process/memory_limits.hpp"
 
 #include <mimalloc.h>
 

@@ -1,8 +1,8 @@
 #include "synod/apps/web_ui/steps/recorder_state.hpp"
 
 #include "synod/actors/leader/peer_view.hpp"
-#include "synod/actors/library/roles/role.hpp"
 #include "synod/actors/role/hosting/hosted_flag.hpp"
+#include "synod/apps/library/roles/role.hpp"
 
 #include <spdlog/fmt/ranges.h>
 

@@ -5,8 +5,8 @@
 #include "synod/actors/leader/commander.hpp"
 #include "synod/actors/leader/leader.hpp"
 #include "synod/actors/leader/scout.hpp"
-#include "synod/actors/library/roles/role_runtime.hpp"
 #include "synod/actors/replica/replica.hpp"
+#include "synod/apps/library/roles/role_runtime.hpp"
 
 namespace synod::steps {
 

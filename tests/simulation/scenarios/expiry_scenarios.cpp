@@ -1,7 +1,7 @@
 // Reads while log time lags: they return no expired key, and wait no longer than necessary.
 #include "simulation/scenarios/scenarios.hpp"
-#include "synod/actors/library/roles/interceptor.hpp"
-#include "synod/actors/library/roles/role_of.hpp"
+#include "synod/apps/library/roles/interceptor.hpp"
+#include "synod/apps/library/roles/role_of.hpp"
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

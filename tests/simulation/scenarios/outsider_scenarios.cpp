@@ -1,6 +1,6 @@
 // Scenarios about nodes, addresses and positions that do not belong to the cluster, or no longer do.
 #include "simulation/scenarios/scenarios.hpp"
-#include "synod/actors/library/machine.hpp"
+#include "synod/apps/library/machine.hpp"
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

@@ -1,7 +1,7 @@
 // Scenarios about the role relay, which all five nodes have.
 #include "simulation/scenarios/scenarios.hpp"
-#include "synod/actors/library/roles/relay.hpp"
 #include "synod/actors/role/hosting/message_types.hpp"
+#include "synod/apps/library/roles/relay.hpp"
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

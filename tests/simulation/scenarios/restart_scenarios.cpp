@@ -1,10 +1,10 @@
 // Scenarios about the time after a restart, a replacement or a restore, and about state machines that throw.
 #include "simulation/scenarios/scenarios.hpp"
-#include "synod/actors/library/roles/role_of.hpp"
-#include "synod/actors/library/roles/stored.hpp"
 #include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/machine/machine_wrapper.hpp"
+#include "synod/apps/library/roles/role_of.hpp"
+#include "synod/apps/library/roles/stored.hpp"
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
 #include "synod/apps/store/with_store.hpp"
 

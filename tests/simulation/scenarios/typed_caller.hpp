@@ -1,8 +1,8 @@
 // The library's typed client in a scenario.
 #pragma once
 
-#include "synod/actors/library/call_queue.hpp"
-#include "synod/actors/library/typed_client.hpp"
+#include "synod/apps/library/call_queue.hpp"
+#include "synod/apps/library/typed_client.hpp"
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
 
 namespace synod::simulation {

@@ -1,5 +1,5 @@
-#include "synod/actors/library/roles/role_of.hpp"
 #include "synod/actors/transport/actor_directory.hpp"
+#include "synod/apps/library/roles/role_of.hpp"
 
 #include "actors/transport/processes.hpp"
 #include "test_environment.hpp"

@@ -1,7 +1,7 @@
 // Builds the answers of nodes for tests of synod-ctl.
 #pragma once
 
-#include "synod/actors/node/admin/status_request.hpp"
+#include "synod/apps/library/admin/status_request.hpp"
 
 #include "synod/messages/status.hpp"
 

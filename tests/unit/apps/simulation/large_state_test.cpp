@@ -1,10 +1,10 @@
 // Snapshots of a typed state that take seconds of virtual time, because the disks are slow.
 #include "apps/store/with_redis.hpp"
-#include "synod/actors/library/map.hpp"
-#include "synod/actors/library/roles/role_of.hpp"
-#include "synod/actors/library/roles/singleton_host.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/role/definition.hpp"
+#include "synod/apps/library/map.hpp"
+#include "synod/apps/library/roles/role_of.hpp"
+#include "synod/apps/library/roles/singleton_host.hpp"
 #include "synod/apps/simulation/hosts/role_inspector.hpp"
 #include "synod/apps/simulation/plan/workload.hpp"
 #include "synod/apps/simulation/runs/run.hpp"

@@ -1,6 +1,6 @@
 // SQLite in real nodes, with the worker's thread.
-#include "synod/actors/library/embedding/local_cluster.hpp"
 #include "synod/apps/examples/ledger/ledger.hpp"
+#include "synod/apps/library/embedding/local_cluster.hpp"
 #include "temporary_directory.hpp"
 
 #include <doctest/doctest.h>

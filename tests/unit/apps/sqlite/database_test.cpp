@@ -1,7 +1,7 @@
 #include "actors/replica/fresh_state.hpp"
-#include "synod/actors/library/embedding/storage_files.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/machine/machine_context.hpp"
+#include "synod/apps/library/embedding/storage_files.hpp"
 #include "synod/apps/sqlite/checkpoints.hpp"
 #include "synod/apps/sqlite/database.hpp"
 #include "temporary_directory.hpp"

@@ -2,11 +2,11 @@
 #include "apps/store/with_redis.hpp"
 #include "config_directory.hpp"
 
-#include "synod/actors/library/roles/relay.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/config/key_tables.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/apps/library/roles/relay.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
 // Users' roles in the simulator.
 #include "string_machine.hpp"
-#include "synod/actors/library/roles/role_of.hpp"
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
+#include "synod/apps/library/roles/role_of.hpp"
 #include "synod/apps/simulation/plan/workload.hpp"
 #include "synod/apps/simulation/runs/run.hpp"
 

@@ -1,9 +1,9 @@
 #include "synod/apps/store/gateway/json_arguments.hpp"
 
 #include "apps/store/gateway/connection_fixture.hpp"
-#include "synod/actors/library/capnp_messages.hpp"
-#include "synod/actors/library/machine.hpp"
 #include "synod/actors/role/definition.hpp"
+#include "synod/apps/library/capnp_messages.hpp"
+#include "synod/apps/library/machine.hpp"
 
 #include <doctest/doctest.h>
 

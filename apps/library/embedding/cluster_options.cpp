@@ -1,0 +1,70 @@
+#include "synod/apps/library/embedding/cluster_options.hpp"
+
+#include "synod/actors/node/config/cluster_file.hpp"
+#include "synod/actors/node/config/config_files.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/apps/library/embedding/embedding.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+namespace synod {
+
+namespace {
+
+/// The result has no line break, so each field stays on its line.
+std::string toml_string(const std::string& text) {
+  std::string escaped = "\"";
+  for (auto letter : text)
+    if (auto byte = static_cast<unsigned char>(letter); byte < ' ' || byte == 0x7f || letter == '"' || letter == '\\')
+      escaped += fmt::format("\\u{:04x}", byte);
+    else
+      escaped += letter;
+  return escaped + '"';
+}
+
+/// Returns the field from which `to_string` has written this line.
+std::string field_in_line(const cluster_options& options, size_t line) {
+  constexpr size_t first_node = 3;
+  auto end_of_nodes = first_node + options.nodes.size();
+  if (line == 1)
+    return "cluster_options::name";
+  if (line >= first_node && line < end_of_nodes)
+    return fmt::format("cluster_options::nodes[{}]", line - first_node);
+  return line > end_of_nodes ? fmt::format("cluster_options::settings, line {}", line - end_of_nodes) : "cluster_options";
+}
+
+} // namespace
+
+// The settings come last, so that a mistake in them cannot change the meaning of the other fields.
+std::string to_string(const cluster_options& options) {
+  auto text = "cluster = " + toml_string(options.name) + "\nnode = [\n";
+  for (auto& node : options.nodes) {
+    std::string roles;
+    for (auto& role : node.roles)
+      roles += (roles.empty() ? "" : ", ") + toml_string(role);
+    text += fmt::format("  {{ name = {}, address = {}, roles = [{}]{} }},\n", toml_string(node.name), toml_string(node.address),
+                        roles, node.listen.empty() ? "" : ", listen = " + toml_string(node.listen));
+  }
+  return text + "]\n" + options.settings + "\n";
+}
+
+caf::expected<cluster> cluster_of(const cluster_options& options, const registry& known,
+                                  const std::filesystem::path& secret_file) {
+  if (options.nodes.empty())
+    return invalid_input("cluster_options::nodes: is empty; expected at least one node");
+  if (!options.secrets.empty() && !secret_file.empty())
+    return invalid_input("cluster_options::secrets: expected either this field or secret_file, found both");
+  if (auto problem = check_secrets(options.secrets, "cluster_options::secrets"))
+    return problem;
+  auto config =
+    parse_cluster(to_string(options), known, {options.secrets, secret_file, std::bind_front(field_in_line, std::cref(options))});
+  if (!config)
+    return config;
+  if (config->auto_bootstrap) // A list may name only the node itself, which would then form a second cluster after a loss of its
+                              // disk.
+    return invalid_input("cluster_options::settings: auto-bootstrap is not allowed; call bootstrap() instead");
+  std::ranges::sort(config->nodes, {}, &node_description::name); // All nodes of a bootstrap must agree on the first one.
+  return config;
+}
+
+} // namespace synod

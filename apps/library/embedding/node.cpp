@@ -1,0 +1,164 @@
+#include "synod/apps/library/embedding/node.hpp"
+
+#include "synod/actors/node/config/groups.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/local_disk.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/hosting/system_random.hpp"
+#include "synod/actors/role/running/crash_report.hpp"
+#include "synod/apps/library/admin/node_connection.hpp"
+#include "synod/apps/library/command_line/command_line.hpp"
+#include "synod/apps/library/command_line/program_options.hpp"
+#include "synod/apps/library/command_line/terminal_progress.hpp"
+#include "synod/apps/library/embedding/administration.hpp"
+#include "synod/apps/library/embedding/embedding.hpp"
+#include "synod/apps/library/logging/logging.hpp"
+#include "synod/apps/library/process/memory_limits.hpp"
+#include "synod/apps/library/restore/surviving_databases.hpp"
+
+#include <iostream>
+
+namespace synod {
+
+namespace {
+
+/// Returns the exit status.
+int export_state(const registry& known, const cluster& config, const std::filesystem::path& directory) {
+  local_disk files;
+  terminal_progress shown;
+  directory_lock lock;
+  const restore_tools tools{known, files, system_random, [&](auto& label) { return shown.of(label); },
+                            [&](auto& locked) { return lock.acquire(locked); }};
+  auto written = export_database(tools, config, directory);
+  shown.clear();
+  if (!written)
+    return report_error(written.error());
+  std::cout << written->string() << ": has the state of the database; synod-ctl restore can now read this directory" << std::endl;
+  return exit_status::clean;
+}
+
+} // namespace
+
+node_options node_options::parse(int argc, char** argv) {
+  node_program_options given;
+  if (auto problem = parse_embedding_options(given, argc, argv))
+    std::exit(report_error(problem));
+  node_options options{{}, given.config_file, given.node, given.data_directory, given.secret_file, given.exports_state};
+  options.handles_crashes = true;
+  options.group = given.group;
+  if (!given.log_level.empty() || given.log_json)
+    options.logger = make_logger(given.node, given.log_level.empty() ? "info" : given.log_level, given.log_json);
+  return options;
+}
+
+node_status basic_member::status() const {
+  return administration::status(*process_, name_);
+}
+
+std::string basic_member::metrics() const {
+  return administration::metrics(*process_, name_);
+}
+
+std::string basic_member::lead() const {
+  return administration::lead(*process_, name_);
+}
+
+void basic_member::backup(const std::filesystem::path& file) const {
+  administration::backup(*process_, name_, file);
+}
+
+std::string basic_member::raise_version() const {
+  return administration::raise_version(*process_, name_);
+}
+
+std::string basic_member::release_engine() const {
+  return administration::release_engine(*process_, name_);
+}
+
+std::shared_ptr<call_backend> basic_member::backend() const {
+  return process_->queue_of(name_);
+}
+
+std::shared_ptr<call_backend> basic_member::local_backend() const {
+  return process_->queue_of(name_)->local_reads();
+}
+
+std::shared_ptr<const basic_machine> basic_member::described() const {
+  return process_->described();
+}
+
+basic_node::basic_node(const registry* known, const basic_machine* described, node_options options, const program_hooks* hooks,
+                       const cluster* derived)
+  : basic_member{std::make_shared<embedding>(known, described, options, hooks), options.name} {
+  check_may_wait("the constructor of a node");
+  if (!hooks) // The program may change its working directory later.
+    for (auto* path : {&options.config_file, &options.data_directory, &options.secret_file})
+      *path = absolute_or_empty(*path);
+  config_file_ = options.config_file;
+  secret_file_ = options.secret_file;
+  auto config = derived ? *derived : group_of_node(process_->file_of(options), options.name, options.group);
+  options.data_directory = directory_of(config, options.data_directory);
+  process_->name_group_in_log(config);
+  if (hooks && config.groups_in_process > 1) // The program continues with its other groups.
+    process_->end_at_removal();
+  connects_ = !is_alone(options);
+  if (!connects_)
+    name_ = config.nodes.front().name;
+  if (options.exports_state)
+    std::_Exit(export_state(process_->known(), config, options.data_directory));
+  if (options.handles_crashes)
+    report_crashing_commands();
+  config.memory_bytes = memory_limits{}.part_of(config, connects_ ? config.find(name_) : nullptr);
+  if (hooks && hooks->adjust)
+    hooks->adjust(config);
+  if (options.on_leader)
+    process_->watch_leader(std::move(options.on_leader));
+  config_ = std::make_shared<const cluster>(std::move(config));
+  startup start{config_, name_, options.data_directory};
+  process_->start(start.config(), [&](process& running) {
+    auto problem = running.start(std::move(start), connects_);
+    return problem ? problem : running.publish();
+  });
+}
+
+basic_node::~basic_node() {
+  process_->stop_at_end();
+}
+
+void basic_node::wait() const {
+  auto kept = process_; // Another thread may destroy the node as soon as it has stopped.
+  kept->wait();
+}
+
+void basic_node::stop() {
+  auto kept = process_;
+  kept->stop();
+}
+
+std::string basic_node::apply() const try {
+  if (config_file_.empty())
+    throw not_performed{"this node has no cluster file; use add_node()"};
+  return administration::apply(*process_, name_, selected_group(process_->read(config_file_, secret_file_), config_->group));
+} catch (const start_error& why) {
+  throw not_performed{why.what()};
+}
+
+std::string basic_node::bootstrap() const {
+  if (!connects_)
+    throw not_performed{"a node without `cluster` or `config_file` creates its cluster by itself"};
+  if (config_->group) // An empty group of a used cluster must not start without its keys.
+    throw not_performed{"a cluster with groups needs synod-ctl init, which checks all groups"};
+  return administration::bootstrap(*process_, name_, *config_);
+}
+
+std::string basic_node::add_node(const cluster_node& added) const {
+  if (!connects_)
+    throw not_performed{"a node without `cluster` or `config_file` has no port for other nodes"};
+  return administration::add_node(*process_, name_, *config_, added);
+}
+
+std::string basic_node::remove_node(const std::string& name) const {
+  return administration::remove_node(*process_, name_, name);
+}
+
+} // namespace synod

@@ -1,0 +1,236 @@
+#include "synod/apps/library/restore/restore.hpp"
+
+#include "synod/actors/node/config/groups.hpp"
+#include "synod/actors/node/storage/data_directory.hpp"
+#include "synod/actors/node/storage/membership.hpp"
+#include "synod/actors/node/storage/stored_commands.hpp"
+#include "synod/actors/node/storage/volume_entries.hpp"
+#include "synod/actors/replica/failures/frontier_files.hpp"
+#include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/actors/role/machine/self_raising.hpp"
+#include "synod/actors/role/records/durable_message.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <algorithm>
+
+namespace synod {
+
+namespace fs = std::filesystem;
+
+namespace {
+
+caf::error cannot_restore(const fs::path& path, const std::string& what) {
+  return caf::make_error(caf::sec::invalid_argument, path.string() + ": " + what);
+}
+
+/// Stands in for a user's state machine that synod-ctl does not know, or that would need a directory.
+class unknown_machine : public state_machine {
+public:
+  explicit unknown_machine(version_range versions) : versions_{versions} {}
+
+  machine_traits traits() override { return {.versions = versions_}; }
+  void apply(arguments, reply, context&) override {}
+  void query(arguments, reply, const context&) const override {}
+  void snapshot(const chunk_writer&) const override {}
+  void restore(const chunk_reader& read, uint16_t) override {
+    while (!read().empty()) {
+    }
+  }
+
+private:
+  version_range versions_;
+};
+
+machine_handle machine_to_check_with(const restore_tools& tools, const cluster& config) {
+  auto* known = tools.known.machine(config.state_machine);
+  if (!known)
+    return std::make_unique<unknown_machine>(version_range{1, UINT16_MAX});
+  machine_handle made = known->make(config.machine_options, tools.random());
+  return made.traits().storage ? std::make_unique<unknown_machine>(made.traits().supported_versions()) : std::move(made);
+}
+
+void raise_version(restored_backup& restored, const machine_handle& machine) {
+  const auto* store = dynamic_cast<const self_raising*>(machine.get());
+  auto from = restored.old_version;
+  auto to = restored.version = cluster_version::higher(from, automatic_version(*machine, machine.traits()));
+  while (from.rules < to.rules)
+    restored.changes.push_back(changes_of_rules(++from.rules, store == nullptr));
+  while (store && from.machine < to.machine)
+    restored.changes.push_back(store->changes_of(++from.machine));
+  std::erase(restored.changes, "");
+}
+
+/// Exists while a restore writes the directory, so that the next restore may delete what a killed one has left.
+constexpr const char* marker_file = "restoring.new";
+
+bool is_written_by_restore(const std::string& name) {
+  return name == "acceptor" || name == "replica" || name == "commands" || name == frontier_files::directory_name
+         || name == membership::file_name || name == data_directory::incarnation_file || name.ends_with(unfinished_suffix);
+}
+
+/// Returns those of `names` that a restore may delete, because they hold no data of a cluster that has run. These are the
+/// identity of a node that has only waited, or the files of an interrupted restore. The marker alone does not suffice, because
+/// it outlasts a kill at the very end, after which a node may have used the directory.
+caf::expected<std::vector<std::string>> leftovers(disk& files, const fs::path& directory, std::vector<std::string> names) {
+  const std::vector<std::string> nothing;
+  if (std::ranges::contains(names, data_directory::identity_file)) {
+    auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);
+    if (!identity)
+      return identity.error();
+    return (*identity)->getClusterId() == 0 ? std::vector<std::string>{data_directory::identity_file} : nothing;
+  }
+  if (!std::ranges::contains(names, marker_file))
+    return nothing;
+  if (std::ranges::contains(names, data_directory::incarnation_file)) {
+    auto starts = read_message<schema::Incarnation>(files, directory / data_directory::incarnation_file);
+    if (!starts)
+      return starts.error();
+    if ((*starts)->getNumber() > 0)
+      return nothing;
+  }
+  std::erase_if(
+    names, [](auto& name) { return !is_written_by_restore(name) || name == marker_file || name == restore_scratch_directory; });
+  return names;
+}
+
+/// Returns the `leftovers`, or an error if the directory has anything else that matters.
+caf::expected<std::vector<std::string>> check_empty(disk& files, const fs::path& directory) {
+  auto names = files.list(directory);
+  if (!names)
+    return names.error();
+  auto removable = leftovers(files, directory, *names);
+  if (!removable)
+    return with_context(directory.string() + ": may have data, and restore never overwrites data", removable.error());
+  // A node that was killed in its first start leaves this file.
+  auto unfinished_identity = std::string{data_directory::identity_file} + unfinished_suffix;
+  for (auto& name : *names)
+    if (!std::ranges::contains(*removable, name) && !is_volume_entry(name) && name != marker_file
+        && name != restore_scratch_directory && name != unfinished_identity)
+      return cannot_restore(directory,
+                            "is not empty (found '" + name
+                              + "'): restore never overwrites data; choose another directory, or rename this one and keep it");
+  return removable;
+}
+
+caf::error write_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
+                           const initial_state& from, const std::vector<std::string>& removable) {
+  auto& files = tools.files;
+  auto& self = config.bootstrap_node();
+  for (auto& name : removable)
+    if (auto failure = files.remove(directory / name))
+      return failure;
+  if (auto marker = files.create(directory / marker_file); !marker)
+    return marker.error();
+  // With the identity of a waiting node, an interrupted restore would look like an empty directory.
+  if (auto failure = files.sync_directory(directory))
+    return failure;
+  auto end = from.slot_out;
+  auto decided = from.decided;
+  if (decided)
+    decided = [&](const restore_context::append& append) {
+      return from.decided([&](auto& pvalue) { return end = pvalue->getSlot() + 1, append(pvalue); });
+    };
+  for (auto& name : self.roles)
+    if (auto* role = tools.known.role(name); role && role->restore) // Roles without this hook start empty.
+      if (auto failure = role->restore({files, directory, config, self.name, from.snapshot, from.slot_out, tools.random,
+                                        tools.progress_of, decided, from.min_version}))
+        return failure;
+  // The old replicas may have acknowledged all of this log, and the new one needs no other replica's abstention for a failure.
+  if (auto failure = frontier_files::create(files, directory, self.id, operation_id{end}))
+    return failure;
+  if (auto failure =
+        end > from.slot_out && !from.model.empty() ? copy_stored_commands(files, from.model, directory) : caf::error{})
+    return failure;
+  membership members;
+  members.begin(config.members(), self.id);
+  members.mark_restored();
+  if (auto failure = members.remember(files, directory, config.id)())
+    return failure;
+  if (auto failure = data_directory{directory, config.name, self.name}.enter(files, config, self.id))
+    return failure;
+  auto failure = files.remove(directory / marker_file);
+  return failure ? failure : files.sync_directory(directory);
+}
+
+} // namespace
+
+caf::error check_target(disk& files, const fs::path& directory) {
+  if (!files.list(directory)) // `restore_data_directory` creates the directory, and checks it again.
+    return caf::none;
+  auto removable = check_empty(files, directory);
+  return removable ? caf::error{} : removable.error();
+}
+
+replicated_state state_before_restore(const restore_tools& tools, const cluster& config) {
+  auto& options = config.options_of("replica");
+  return {machine_to_check_with(tools, config),
+          session_table{options.duration("session-lifetime").count()},
+          0,
+          1,
+          config.members(),
+          static_cast<uint64_t>(options.number("window"))};
+}
+
+caf::expected<replicated_state> read_state(const restore_tools& tools, const fs::path& snapshot, const cluster& config,
+                                           uint64_t cluster_id) {
+  auto state = state_before_restore(tools, config);
+  auto read = restore_snapshot(tools.files, snapshot, {{}, config.state_machine, cluster_id}, state,
+                               tools.progress_of("reading " + snapshot.string()));
+  if (!read)
+    return read.error();
+  return state;
+}
+
+cluster restored_cluster(const restore_tools& tools, const cluster& file) {
+  auto config = file;
+  config.id = tools.random() | 1;
+  config.nodes = {file.bootstrap_node()};
+  config.nodes.front().id = static_cast<node_id>(tools.random() | 1);
+  return config;
+}
+
+caf::error restore_data_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
+                                  const initial_state& from) {
+  auto failure = tools.files.make_directory(directory);
+  if (!failure)
+    failure = tools.lock(directory);
+  if (failure)
+    return failure;
+  auto removable = check_empty(tools.files, directory);
+  if (!removable)
+    return removable.error();
+  failure = write_directory(tools, directory, config, from, *removable);
+  return failure ? runtime_failure(text_of(failure) + " (the restore is incomplete: repeat it)") : failure;
+}
+
+caf::expected<restored_backup> restore_from_backup(const restore_tools& tools, const cluster& file, const fs::path& backup,
+                                                   const fs::path& directory) {
+  auto described = describe_snapshot(tools.files, backup);
+  if (!described)
+    return described.error();
+  auto config = restored_cluster(tools, file);
+  if (auto problem = check_target(tools.files, directory))
+    return problem;
+  if (described->origin.machine != config.state_machine)
+    return cannot_restore(backup, fmt::format("was written by state machine '{}', but the cluster file says '{}'",
+                                              described->origin.machine, config.state_machine));
+  auto held = hash_slot_range::of_cluster(described->origin.cluster), needed = hash_slot_range::of_cluster(config.name);
+  if (!held.contains(needed))
+    return cannot_restore(
+      backup, fmt::format("is a backup of the group '{}', which has the hash slots {} to {}, but '{}' needs {} "
+                          "to {}: keys would be missing; use a backup that contains them",
+                          described->origin.cluster, held.first, held.end - 1, config.name, needed.first, needed.end - 1));
+  auto state = read_state(tools, backup, config);
+  if (!state)
+    return state.error();
+  restored_backup restored{*described, state->version, state->version, {}};
+  if (state->version.is_set() && !config.options_of("replica").flag("hold-version"))
+    raise_version(restored, state->machine);
+  if (auto failure = restore_data_directory(
+        tools, directory, config, {.snapshot = backup, .slot_out = described->info.slot_out, .min_version = restored.version}))
+    return failure;
+  return restored;
+}
+
+} // namespace synod
