@@ -2,21 +2,11 @@
 
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
-#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/apps/library/admin/node_connection.hpp"
-#include "synod/apps/library/errors.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 namespace synod {
-
-namespace {
-
-void throw_if(const caf::error& failure) {
-  if (failure)
-    throw error{text_of(failure)};
-}
-
-} // namespace
 
 void write_backup(const std::filesystem::path& file, std::unique_ptr<state_machine> state, const std::string& name,
                   const std::string& source, const progress& on_progress) {
@@ -31,8 +21,7 @@ void write_backup(const std::filesystem::path& file, std::unique_ptr<state_machi
 void read_backup(const std::filesystem::path& file, std::unique_ptr<state_machine> into, const progress& on_progress) {
   replicated_state whole{std::move(into), session_table{1}};
   local_disk files;
-  if (auto loaded = restore_snapshot(files, file, {}, whole, on_progress); !loaded)
-    throw_if(loaded.error());
+  value_or_throw(restore_snapshot(files, file, {}, whole, on_progress));
 }
 
 } // namespace synod

@@ -2,8 +2,8 @@
 
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/config/config_files.hpp"
-#include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/apps/library/embedding/embedding.hpp"
+#include "synod/apps/library/embedding/cluster_source.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -48,22 +48,18 @@ std::string to_string(const cluster_options& options) {
   return text + "]\n" + options.settings + "\n";
 }
 
-caf::expected<cluster> cluster_of(const cluster_options& options, const registry& known,
-                                  const std::filesystem::path& secret_file) {
+cluster cluster_of(const cluster_options& options, const registry& known, const std::filesystem::path& secret_file) {
   if (options.nodes.empty())
-    return invalid_input("cluster_options::nodes: is empty; expected at least one node");
+    throw bad_input("cluster_options::nodes: is empty; expected at least one node");
   if (!options.secrets.empty() && !secret_file.empty())
-    return invalid_input("cluster_options::secrets: expected either this field or secret_file, found both");
-  if (auto problem = check_secrets(options.secrets, "cluster_options::secrets"))
-    return problem;
-  auto config =
-    parse_cluster(to_string(options), known, {options.secrets, secret_file, std::bind_front(field_in_line, std::cref(options))});
-  if (!config)
-    return config;
-  if (config->auto_bootstrap) // A list may name only the node itself, which would then form a second cluster after a loss of its
-                              // disk.
-    return invalid_input("cluster_options::settings: auto-bootstrap is not allowed; call bootstrap() instead");
-  std::ranges::sort(config->nodes, {}, &node_description::name); // All nodes of a bootstrap must agree on the first one.
+    throw bad_input("cluster_options::secrets: expected either this field or secret_file, found both");
+  throw_if(check_secrets(options.secrets, "cluster_options::secrets"));
+  auto config = value_or_throw(
+    parse_cluster(to_string(options), known, {options.secrets, secret_file, std::bind_front(field_in_line, std::cref(options))}));
+  // A list may name only the node itself, which would then form a second cluster after a loss of its disk.
+  if (config.auto_bootstrap)
+    throw bad_input("cluster_options::settings: auto-bootstrap is not allowed; call bootstrap() instead");
+  std::ranges::sort(config.nodes, {}, &node_description::name); // All nodes of a bootstrap must agree on the first one.
   return config;
 }
 

@@ -2,9 +2,10 @@
 
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/config/groups.hpp"
-#include "synod/apps/library/embedding/embedding.hpp"
+#include "synod/apps/library/embedding/cluster_source.hpp"
 #include "synod/apps/library/embedding/outside_client.hpp"
 #include "synod/apps/library/process/built_in.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <condition_variable>
 
@@ -43,10 +44,8 @@ private:
 
 cluster read_for_client(const std::filesystem::path& config_file, const connect_options& options) {
   check_may_wait("connect");
-  auto file = read_cluster(absolute_or_empty(config_file), built_in().accept_unknown(), absolute_or_empty(options.secret_file));
-  if (!file)
-    throw_start_error(file.error());
-  return std::move(*file);
+  return value_or_throw(
+    read_cluster(absolute_or_empty(config_file), built_in().accept_unknown(), absolute_or_empty(options.secret_file)));
 }
 
 std::shared_ptr<group_backends> connect_to_any(const std::vector<cluster>& groups, const basic_machine* described,
@@ -55,7 +54,7 @@ std::shared_ptr<group_backends> connect_to_any(const std::vector<cluster>& group
   auto outcomes = std::make_shared<first_success>(groups.size());
   for (unsigned i = 0; i < groups.size(); ++i)
     backends->set(i, start_outside_client(groups[i], described, options, [outcomes](auto& problem) { outcomes->add(problem); }));
-  throw_start_error(outcomes->wait());
+  throw_if(outcomes->wait());
   return backends;
 }
 
@@ -63,16 +62,15 @@ std::shared_ptr<group_backends> connect_to_any(const std::vector<cluster>& group
 
 std::shared_ptr<call_backend> connect_backend(const std::filesystem::path& config_file, const basic_machine* described,
                                               const connect_options& options) {
-  return connect_to_any({selected_group(read_for_client(config_file, options), options.group)}, described, options)->get(0);
+  return connect_to_any({value_or_throw(select_group(read_for_client(config_file, options), options.group))}, described, options)
+    ->get(0);
 }
 
 std::shared_ptr<call_backend> connect_backend(const cluster_options& listed, const basic_machine* described,
                                               const connect_options& options) {
   check_may_wait("connect");
   auto config = cluster_of(listed, built_in().accept_unknown(), absolute_or_empty(options.secret_file));
-  if (!config)
-    throw_start_error(config.error());
-  return connect_to_any({selected_group(*config, options.group)}, described, options)->get(0);
+  return connect_to_any({value_or_throw(select_group(config, options.group))}, described, options)->get(0);
 }
 
 std::shared_ptr<group_backends> connect_backends(const std::filesystem::path& config_file, const basic_machine* described,

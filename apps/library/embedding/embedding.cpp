@@ -21,58 +21,6 @@
 
 namespace synod {
 
-namespace {
-
-std::string source_of(const cluster& config) {
-  return config.is_from_program ? "cluster_options::nodes" : config.path.string();
-}
-
-} // namespace
-
-void throw_start_error(const caf::error& problem) {
-  if (problem)
-    throw start_error{text_of(problem), problem == caf::sec::invalid_argument || is_forbidden(problem)};
-}
-
-cluster selected_group(const cluster& file, std::optional<unsigned> group) {
-  auto selected = select_group(file, group);
-  if (!selected)
-    throw_start_error(selected.error());
-  return std::move(*selected);
-}
-
-cluster group_of_node(const cluster& file, const std::string& node, std::optional<unsigned> group) {
-  auto config = selected_group(file, group);
-  if (config.group && !config.find(node))
-    throw start_error{fmt::format("{} does not give group {} to node '{}'", source_of(file), *config.group, node), true};
-  return config;
-}
-
-void check_node(const cluster& file, const std::string& node, const std::filesystem::path& directory) {
-  if (directory.empty())
-    throw start_error{"node_options::data_directory is empty: a node needs a directory for its durable state", true};
-  if (!file.find(node)) {
-    std::string names;
-    for (auto& other : file.nodes)
-      names += (names.empty() ? "" : ", ") + other.name;
-    throw start_error{"unknown node '" + node + "': " + source_of(file) + " has " + names, true};
-  }
-  try {
-    local_disk files;
-    throw_start_error(forget_other_group_count(files, file, node, directory));
-    throw_start_error(check_group_directories(files, file, node, directory));
-  } catch (const std::system_error&) { // There are no threads for the disk.
-    throw start_error{text_of(std::current_exception()), false};
-  }
-}
-
-std::filesystem::path absolute_or_empty(const std::filesystem::path& path) {
-  auto expanded = expand_home(path);
-  if (!expanded)
-    throw start_error{text_of(expanded.error()), true};
-  return path.empty() ? path : std::filesystem::absolute(*expanded);
-}
-
 std::filesystem::path make_temporary_directory(const std::string& prefix) {
   std::error_code missing;
   std::string pattern = (std::filesystem::temp_directory_path(missing) / (prefix + "-XXXXXX")).string();
@@ -106,19 +54,14 @@ std::shared_ptr<spdlog::logger> logger_or_none(std::shared_ptr<spdlog::logger> g
   return none;
 }
 
-embedding::embedding(const registry* known, const basic_machine* described, embedding_options options, const program_hooks* hooks)
-  : known_{std::make_unique<registry>(known ? *known : built_in())},
-    described_{described ? std::make_shared<const basic_machine>(*described) : nullptr},
+embedding::embedding(program_registry program, embedding_options options, const program_hooks* hooks)
+  : program_{std::move(program)},
     options_{std::move(options)},
     hooks_{hooks ? *hooks : program_hooks{library_options()}},
     is_program_{hooks != nullptr},
     process_id_{::getpid()} {
   if (hooks_.has_client)
     hooks_.process_options.spawn_client = library_options().spawn_client;
-  if (!described)
-    return;
-  known_->add(*described);
-  known_->set_default_machine(described->name());
 }
 
 process::options embedding::library_options() {
@@ -169,61 +112,11 @@ void embedding::watch_leader(std::function<void(const std::optional<leader_info>
   };
 }
 
-cluster embedding::checked(caf::expected<cluster> config) const {
-  if (!config)
-    throw_start_error(config.error());
-  if (described_ && config->state_machine != described_->name())
-    throw start_error{fmt::format("the cluster file selects the state machine '{}', but this program has '{}'",
-                                  config->state_machine, described_->name()),
-                      true};
-  return std::move(*config);
-}
-
-cluster embedding::read(const std::filesystem::path& file, const std::filesystem::path& secret_file) const {
-  return checked(read_cluster(file, *known_, secret_file));
-}
-
-cluster embedding::file_of(const node_options& options) const {
-  if (options.cluster && !options.config_file.empty())
-    throw start_error{"node_options: expected either `cluster` or `config_file`, found both", true};
-  auto file = is_alone(options) ? without_ports(1, {}, {})
-              : options.cluster ? checked(cluster_of(*options.cluster, *known_, options.secret_file))
-                                : read(options.config_file, options.secret_file);
-  if (is_alone(options) && !options.name.empty())
-    file.nodes.front().name = options.name;
-  check_node(file, is_alone(options) ? file.nodes.front().name : options.name, options.data_directory);
-  return file;
-}
-
-cluster embedding::file_of(const local_cluster_options& options, size_t size) const {
-  auto file = options.config_file.empty() ? without_ports(size, options.roles, options.settings) : read(options.config_file);
-  if (!options.data_directory.empty())
-    for (auto& node : file.nodes)
-      check_node(file, node.name, options.data_directory / node.name);
-  return file;
-}
-
-cluster embedding::without_ports(size_t size, const std::vector<std::string>& roles, const std::string& settings) const {
-  constexpr size_t max_size = 9;
-  if (size < 1 || size > max_size)
-    throw start_error{fmt::format("expected 1 to {} nodes, found {}", max_size, size), true};
-  auto text = "cluster = \"local\"\n" + settings + "\n";
-  for (size_t i = 0; i < size; ++i)
-    text += fmt::format(
-      "[[node]]\nname = \"{}\"\naddress = \"127.0.0.1:{}\"\nroles = [\"replica\", \"leader\", \"acceptor\"{}]\n",
-      static_cast<char>('a' + i), i * max_groups + 1, roles.empty() ? "" : fmt::format(", \"{}\"", fmt::join(roles, "\", \"")));
-  auto config = checked(parse_cluster(text, "the settings of the cluster", *known_));
-  config.auto_bootstrap = true;
-  for (auto& node : config.nodes)
-    node.address.port = 0;
-  return config;
-}
-
 void embedding::start(std::shared_ptr<const cluster> config, const std::function<caf::error(process&)>& start_nodes) try {
   caf::error problem;
   run([&] {
     probe_threads();
-    process_ = std::make_unique<process>(*known_, config, hooks_.process_options);
+    process_ = std::make_unique<process>(program_.known, config, hooks_.process_options);
     if (options_.logger)
       follows_level_.emplace(loop_scheduler::of(process_->system()).shared_watchdog(),
                              std::bind_front(&named_loggers::follow_level, loggers_));
@@ -233,7 +126,7 @@ void embedding::start(std::shared_ptr<const cluster> config, const std::function
   });
   if (std::lock_guard guard{mutex_}; failure_)
     problem = runtime_failure(*failure_);
-  throw_start_error(problem);
+  throw_if(problem);
 } catch (...) {
   if (hooks_.on_failure)
     hooks_.on_failure(std::current_exception());

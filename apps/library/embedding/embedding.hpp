@@ -3,30 +3,16 @@
 
 #include "synod/actors/transport/watchdog.hpp"
 #include "synod/apps/library/call_queue.hpp"
+#include "synod/apps/library/embedding/cluster_source.hpp"
 #include "synod/apps/library/embedding/local_cluster.hpp"
 #include "synod/apps/library/embedding/named_loggers.hpp"
 #include "synod/apps/library/embedding/program_hooks.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <shared_mutex>
 
 namespace synod {
 
-/// Throws `problem` as a `start_error`, if it is an error.
-void throw_start_error(const caf::error& problem);
-/// Checks the options like a cluster file. An error names the field. `secret_file` may be empty.
-caf::expected<cluster> cluster_of(const cluster_options& options, const registry& known,
-                                  const std::filesystem::path& secret_file);
-/// Returns whether the node forms a cluster by itself, without ports.
-inline bool is_alone(const node_options& options) {
-  return options.config_file.empty() && !options.cluster;
-}
-/// Like `select_group`, but throws `start_error`.
-cluster selected_group(const cluster& file, std::optional<unsigned> group);
-/// The same, but also throws if the file does not give that group to the node.
-cluster group_of_node(const cluster& file, const std::string& node, std::optional<unsigned> group);
-/// Throws `start_error` unless the file has the node, and the node can use `directory` for its groups.
-void check_node(const cluster& file, const std::string& node, const std::filesystem::path& directory);
-std::filesystem::path absolute_or_empty(const std::filesystem::path& path);
 /// Creates a directory whose name starts with `prefix`. Throws `start_error`.
 std::filesystem::path make_temporary_directory(const std::string& prefix);
 /// Runs `work` in a new thread, and waits for it. CAF keeps a reference to an actor system in each thread that has spawned one of
@@ -40,17 +26,7 @@ std::shared_ptr<spdlog::logger> logger_or_none(std::shared_ptr<spdlog::logger> g
 /// Owns a `process`, its registry and the queues of its clients, and turns its errors into exceptions. Thread-safe after `start`.
 class embedding : public std::enable_shared_from_this<embedding> {
 public:
-  embedding(const registry* known, const basic_machine* described, embedding_options options, const program_hooks* hooks);
-
-  /// Reads a cluster file, which may have groups. Throws `start_error`, also if the file selects another state machine.
-  cluster read(const std::filesystem::path& file, const std::filesystem::path& secret_file = {}) const;
-  /// Returns the node's cluster, from its file or its options, or a cluster of one node. Throws `start_error`, also for
-  /// `check_node`.
-  cluster file_of(const node_options& options) const;
-  /// The same for `size` nodes in this process.
-  cluster file_of(const local_cluster_options& options, size_t size) const;
-  /// Returns a cluster of `size` nodes without ports, with the Paxos roles and `roles`. Throws `start_error`.
-  cluster without_ports(size_t size, const std::vector<std::string>& roles, const std::string& settings) const;
+  embedding(program_registry program, embedding_options options, const program_hooks* hooks);
 
   /// Makes each line of the log name the group, if `config` is one. Call it before `start`.
   void name_group_in_log(const cluster& config);
@@ -74,22 +50,20 @@ public:
   /// Like `stop`, for a destructor. In the loop's thread, another thread does the work.
   void stop_at_end() noexcept;
 
-  const std::shared_ptr<const basic_machine>& described() const { return described_; }
+  const std::shared_ptr<const basic_machine>& described() const { return program_.described; }
   std::chrono::milliseconds timeout() const { return options_.client.timeout; }
-  const registry& known() const { return *known_; }
+  const program_registry& program() const { return program_; }
   const program_hooks& hooks() const { return hooks_; }
   std::shared_ptr<spdlog::logger> log_of(const std::string& node) const { return hooks_.process_options.make_log(node); }
 
 private:
   process::options library_options();
-  cluster checked(caf::expected<cluster> config) const;
   void note_end(std::optional<std::string> failure);
   void remove_temporary() const;
   void stop_singletons(std::chrono::nanoseconds limit);
   void run(const std::function<void()>& work) const;
 
-  std::unique_ptr<registry> known_;
-  std::shared_ptr<const basic_machine> described_; // may be null
+  program_registry program_;
   embedding_options options_;
   std::shared_ptr<named_loggers> loggers_ = std::make_shared<named_loggers>(logger_or_none(options_.logger));
   std::optional<watchdog::check> follows_level_;

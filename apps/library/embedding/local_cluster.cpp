@@ -12,14 +12,13 @@ namespace synod {
 
 basic_local_cluster::basic_local_cluster(const registry* known, const basic_machine* described, size_t size,
                                          local_cluster_options options, const program_hooks* hooks, const cluster* derived)
-  : process_{std::make_shared<embedding>(known, described, options, hooks)} {
+  : process_{std::make_shared<embedding>(program_registry{known, described}, options, hooks)} {
   check_may_wait("the constructor of a local_cluster");
-  if (!hooks) // The program may change its working directory later.
-    for (auto* path : {&options.config_file, &options.data_directory})
-      *path = absolute_or_empty(*path);
+  if (!hooks)
+    options = with_absolute_paths(std::move(options));
   if (hooks && hooks->config)
     derived = &*hooks->config;
-  auto config = derived ? *derived : selected_group(process_->file_of(options, size), options.group);
+  auto config = derived ? *derived : value_or_throw(select_group(cluster_of(process_->program(), options, size), options.group));
   process_->name_group_in_log(config);
   if (options.handles_crashes)
     report_crashing_commands();
@@ -55,7 +54,7 @@ void basic_local_cluster::shut_down() {
 
 void basic_local_cluster::set_running(size_t index, bool runs) {
   process_->with_process("local_cluster::stop or start",
-                         [&](process& running) { throw_start_error(running.set_running(names_.at(index), runs)); });
+                         [&](process& running) { throw_if(running.set_running(names_.at(index), runs)); });
 }
 
 } // namespace synod

@@ -3,7 +3,8 @@
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
-#include "synod/apps/library/embedding/embedding.hpp"
+#include "synod/apps/library/process/startup.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <deque>
 
@@ -39,11 +40,11 @@ void prepare_directories(cluster& file, const std::filesystem::path& parent) {
                    .try_emplace(described.name, std::make_shared<const cluster>(file), described.name,
                                 directory_of(file, parent / described.name))
                    .first->second;
-    throw_start_error(node.load(files));
+    throw_if(node.load(files));
     if (auto defect = node.defect())
       throw start_error{*defect, true};
-    throw_start_error(locks.emplace_back().acquire(node.path()));
-    throw_start_error(node.open(files, [&] { return ++next_id; }, uint64_t{random_node_id()} << 32 | random_node_id()));
+    throw_if(locks.emplace_back().acquire(node.path()));
+    throw_if(node.open(files, [&] { return ++next_id; }, uint64_t{random_node_id()} << 32 | random_node_id()));
   }
   auto found = cluster_of_nodes(nodes, file);
   for (auto& described : file.nodes) {
@@ -55,7 +56,7 @@ void prepare_directories(cluster& file, const std::filesystem::path& parent) {
                             "in one process cannot change their members: use the original nodes and directories",
                         true};
     if (node.must_wait())
-      throw_start_error(node.enter(files, found));
+      throw_if(node.enter(files, found));
     if (auto differs = node.members().contradiction(file))
       throw start_error{node.path().string() + ": " + *differs + ". Nodes in one process cannot change their members", true};
     described.id = node.self().id;

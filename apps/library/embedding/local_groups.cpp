@@ -11,15 +11,14 @@ basic_local_groups::basic_local_groups(const registry* known, const basic_machin
                                        local_cluster_options options, cluster_factory make) {
   if (count < 1 || count > max_groups)
     throw start_error{fmt::format("expected 1 to {} groups, found {}", max_groups, count), true};
-  for (auto* path : {&options.config_file, &options.data_directory})
-    *path = absolute_or_empty(*path);
+  options = with_absolute_paths(std::move(options));
   if (count > 1)
     options.settings = fmt::format("groups = {}\n{}", count, options.settings);
-  const embedding reader{known, described, {}, nullptr};
-  auto file = reader.file_of(options, size);
+  const program_registry program{known, described};
+  auto file = cluster_of(program, options, size);
   if (file.group_count != count)
     throw start_error{fmt::format("expected {} groups, but the cluster has {}", count, file.group_count), true};
-  described_ = reader.described();
+  described_ = program.described;
   if (options.on_fatal)
     options.on_fatal = once_only(std::move(options.on_fatal));
   for (auto& config : groups_of(file)) {

@@ -89,14 +89,12 @@ std::shared_ptr<const basic_machine> basic_member::described() const {
 
 basic_node::basic_node(const registry* known, const basic_machine* described, node_options options, const program_hooks* hooks,
                        const cluster* derived)
-  : basic_member{std::make_shared<embedding>(known, described, options, hooks), options.name} {
+  : basic_member{std::make_shared<embedding>(program_registry{known, described}, options, hooks), options.name} {
   check_may_wait("the constructor of a node");
-  if (!hooks) // The program may change its working directory later.
-    for (auto* path : {&options.config_file, &options.data_directory, &options.secret_file})
-      *path = absolute_or_empty(*path);
+  options = with_absolute_paths(std::move(options));
   config_file_ = options.config_file;
   secret_file_ = options.secret_file;
-  auto config = derived ? *derived : group_of_node(process_->file_of(options), options.name, options.group);
+  auto config = derived ? *derived : group_of_node(cluster_of(process_->program(), options), options.name, options.group);
   options.data_directory = directory_of(config, options.data_directory);
   process_->name_group_in_log(config);
   if (hooks && config.groups_in_process > 1) // The program continues with its other groups.
@@ -105,7 +103,7 @@ basic_node::basic_node(const registry* known, const basic_machine* described, no
   if (!connects_)
     name_ = config.nodes.front().name;
   if (options.exports_state)
-    std::_Exit(export_state(process_->known(), config, options.data_directory));
+    std::_Exit(export_state(process_->program().known, config, options.data_directory));
   if (options.handles_crashes)
     report_crashing_commands();
   config.memory_bytes = memory_limits{}.part_of(config, connects_ ? config.find(name_) : nullptr);
@@ -138,7 +136,8 @@ void basic_node::stop() {
 std::string basic_node::apply() const try {
   if (config_file_.empty())
     throw not_performed{"this node has no cluster file; use add_node()"};
-  return administration::apply(*process_, name_, selected_group(process_->read(config_file_, secret_file_), config_->group));
+  auto file = read_cluster_file(process_->program(), config_file_, secret_file_);
+  return administration::apply(*process_, name_, value_or_throw(select_group(file, config_->group)));
 } catch (const start_error& why) {
   throw not_performed{why.what()};
 }

@@ -50,10 +50,7 @@ void add_status(node_status& all, const node_status& one, unsigned group) {
 class basic_node_groups::runner {
 public:
   runner(const registry* known, const basic_machine* described, node_options options)
-    : reader_{known, described, {}, nullptr}, options_{std::move(options)} {
-    for (auto* path : {&options_.config_file, &options_.data_directory, &options_.secret_file})
-      *path = absolute_or_empty(*path);
-    file_ = reader_.file_of(options_);
+    : program_{known, described}, options_{with_absolute_paths(std::move(options))}, file_{cluster_of(program_, options_)} {
     backends = std::make_shared<group_backends>(file_.group_count);
     if (options_.on_fatal)
       options_.on_fatal = once_only(std::move(options_.on_fatal));
@@ -119,7 +116,7 @@ public:
 
   /// Returns whether the node needs the group of other processes, and reaches none of its replicas.
   bool lacks(unsigned group) const { return !options_.group && is_unreached_->at(group); }
-  const std::shared_ptr<const basic_machine>& described() const { return reader_.described(); }
+  const std::shared_ptr<const basic_machine>& described() const { return program_.described; }
 
   std::map<unsigned, std::shared_ptr<basic_node>> nodes; ///< constant after `start`
   std::shared_ptr<group_backends> backends;
@@ -147,10 +144,7 @@ private:
     auto directory = [this](unsigned group) { return directory_of(group_of(file_, group), options_.data_directory); };
     auto remaining = listed;
     std::erase_if(remaining, [&](unsigned group) {
-      auto has_retired = is_retired(files, directory(group), *group_of(file_, group).find(name));
-      if (!has_retired)
-        throw_start_error(has_retired.error());
-      return *has_retired;
+      return value_or_throw(is_retired(files, directory(group), *group_of(file_, group).find(name)));
     });
     if (remaining.empty()) // The start then fails, as for a node without groups.
       return listed;
@@ -170,7 +164,8 @@ private:
       return;
     auto file = file_;
     try {
-      if (auto edited = reader_.read(options_.config_file, options_.secret_file); edited.group_count == file.group_count)
+      if (auto edited = read_cluster_file(program_, options_.config_file, options_.secret_file);
+          edited.group_count == file.group_count)
         file = std::move(edited);
     } catch (const start_error&) { // The operator may be editing it.
     }
@@ -198,7 +193,7 @@ private:
     ended_.notify_all();
   }
 
-  const embedding reader_; // only reads the cluster file
+  const program_registry program_;
   node_options options_;
   cluster file_;
   bool has_clients_ = true;

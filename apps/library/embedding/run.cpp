@@ -339,11 +339,8 @@ program_hooks hooks_for(const common_program_options& options) {
 
 /// Returns the data directories that exist for the node: its own, or those of the groups that it should run.
 std::vector<fs::path> directories_of(const node_program_options& options) {
-  auto found = find_group_directories(options.data_directory);
-  if (!found)
-    throw_start_error(found.error());
   std::vector<fs::path> all;
-  for (auto& [group, path] : *found)
+  for (auto& [group, path] : value_or_throw(find_group_directories(options.data_directory)))
     if (!options.group || group == options.group)
       all.push_back(path);
   return all.empty() && options.group.value_or(0) == 0 ? std::vector<fs::path>{options.data_directory} : all;
@@ -356,7 +353,7 @@ bool stays_removed(const registry& known, const node_program_options& options, c
     return false;
   auto file = read_cluster(options.config_file, known, options.secret_file);
   if (!file && file.error() != caf::sec::invalid_argument) // The file may name the node.
-    throw_start_error(file.error());
+    throw_if(file.error());
   if (file && options.group)
     file = select_group(*file, options.group);
   return !file || !file->find(options.node) || !file->self_healing;
@@ -424,9 +421,9 @@ int internal::node_program::run(int argc, char** argv) const try {
   choose_error_format(argc, argv);
   report_crashes();
   is_own_process = !serve;
-  const embedding reader{known, described, {}, nullptr};
+  const program_registry program{known, described};
   node_program_options options;
-  if (auto problem = parse_options(options, cluster_file_help(reader.known()), argc, argv))
+  if (auto problem = parse_options(options, cluster_file_help(program.known), argc, argv))
     return report_error(problem);
   error_prefix = "node " + options.node + (options.group ? fmt::format(", group {}: ", *options.group) : ": ");
   auto& signal =
@@ -435,7 +432,7 @@ int internal::node_program::run(int argc, char** argv) const try {
     forbid_core_dumps();
 
   auto directories = directories_of(options);
-  if (stays_removed(reader.known(), options, directories))
+  if (stays_removed(program.known, options, directories))
     return report_removed(options.node, directories.front());
   signal.on_abandoned_start(crash_undo_for(directories));
   node_options of_node{{.client = client},     options.config_file, options.node,
@@ -492,7 +489,7 @@ int run_dev(const registry& known, int argc, char** argv) try {
   if (!config)
     return report_error(config.error());
   const auto file = *config;
-  *config = selected_group(file, options.group);
+  *config = value_or_throw(select_group(file, options.group));
   if (options.in_container)
     listen_on_every_address(*config);
   auto waited_for = block_signals(on_hangup::stop); // The terminal was closed.
