@@ -11,6 +11,7 @@
 #include "synod/actors/role/replica_lag.hpp"
 #include "synod/apps/library/admin/goals.hpp"
 #include "synod/apps/library/admin/snapshot_fetch.hpp"
+#include "synod/apps/library/process/own_thread.hpp"
 #include "synod/messages/facts.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -21,25 +22,29 @@ namespace synod::administration {
 
 namespace {
 
-void with_node(embedding& host, const std::string& node, const std::function<void(ctl::node_connection&, process&)>& use) {
-  host.with_process("an operation of a node", [&](process& running) {
-    caf::scoped_actor self{running.system()};
-    ctl::node_connection local{self, running.actor_of(node)};
+void with_node(process& host, const std::string& node, const std::function<void(ctl::node_connection&)>& use) {
+  host.with_system("an operation of a node", [&](caf::actor_system& system) {
+    caf::scoped_actor self{system};
+    ctl::node_connection local{self, host.actor_of(node)};
     if (!local.node())
       throw stopped{"the node has stopped"};
-    use(local, running);
+    use(local);
   });
 }
 
+std::chrono::milliseconds timeout_of(const process& host) {
+  return host.options().client.value_or(client_options{}).timeout;
+}
+
 /// Returns null if the node does not answer.
-message<schema::Hello> hello_of(embedding& host, const std::string& node) {
+message<schema::Hello> hello_of(process& host, const std::string& node) {
   message<schema::Hello> own;
-  with_node(host, node, [&](auto& local, auto&) { own = local.hello(); });
+  with_node(host, node, [&](auto& local) { own = local.hello(); });
   return own;
 }
 
 /// For the end of a change, so it throws `outcome_unknown` if the node does not answer.
-bool is_member(embedding& host, const std::string& node, node_id id) try {
+bool is_member(process& host, const std::string& node, node_id id) try {
   if (auto own = hello_of(host, node))
     return configurations_of(own->getConfigurations()).latest().find(id) != nullptr;
   throw outcome_unknown{"the node does not answer after the change"};
@@ -48,7 +53,7 @@ bool is_member(embedding& host, const std::string& node, node_id id) try {
 }
 
 /// The node repeats its checks and its proposal whenever it is asked. `write_goal` also gets the latest reply.
-std::string await_change(embedding& host, const std::string& node,
+std::string await_change(process& host, const std::string& node,
                          const std::function<void(schema::Change::Builder, schema::ChangeState::Reader)>& write_goal) {
   using clock = std::chrono::steady_clock;
   constexpr std::chrono::milliseconds poll_interval{50};
@@ -59,7 +64,7 @@ std::string await_change(embedding& host, const std::string& node,
     builder<schema::Change> goal{4096};
     write_goal(*goal, poller.state());
     try {
-      with_node(host, node, [&](auto& local, auto&) {
+      with_node(host, node, [&](auto& local) {
         was_sent = true;
         if (auto reply = local.ask(poller.next(goal->asReader(), clock::now())))
           poller.on_reply(reply);
@@ -74,7 +79,7 @@ std::string await_change(embedding& host, const std::string& node,
       return text;
     if (poller.state().getOutcome() == schema::ChangeState::Outcome::REFUSED)
       throw not_performed{text};
-    if (std::chrono::ceil<std::chrono::milliseconds>(clock::now() - start) >= host.timeout())
+    if (std::chrono::ceil<std::chrono::milliseconds>(clock::now() - start) >= timeout_of(host))
       throw outcome_unknown{"the change has not finished in time: " + (text.empty() ? "the node does not answer" : text)};
   }
 }
@@ -121,8 +126,8 @@ cluster with_present_secrets(cluster config) {
   return config;
 }
 
-ctl::goal_options until_timeout(embedding& host) {
-  return {.patience = host.timeout(), .is_cancelled = [&host] { return host.is_stopping(); }};
+ctl::goal_options until_timeout(process& host) {
+  return {.patience = timeout_of(host), .is_cancelled = [&host] { return host.is_stopping(); }};
 }
 
 std::string text_or_exception(const ctl::goal_result& result) {
@@ -171,9 +176,9 @@ std::optional<std::string> write_backup(ctl::node_connection& local, const ctl::
 
 } // namespace
 
-node_status status(embedding& host, const std::string& node) {
+node_status status(process& host, const std::string& node) {
   message<schema::NodeStatus> reply;
-  with_node(host, node, [&](auto& local, auto&) { reply = local.status(); });
+  with_node(host, node, [&](auto& local) { reply = local.status(); });
   node_status typed;
   if (!reply) {
     typed.why_not_ready = "the node does not answer";
@@ -196,27 +201,27 @@ node_status status(embedding& host, const std::string& node) {
   return typed;
 }
 
-std::string metrics(embedding& host, const std::string& node) {
+std::string metrics(process& host, const std::string& node) {
   http::metrics_text all;
-  with_node(host, node, [&](auto& local, process& running) {
+  with_node(host, node, [&](auto& local) {
     auto reply = local.status();
     if (!reply)
       throw not_performed{"the node does not answer"};
-    all.add(running.config().name, *reply, {});
+    all.add(host.config().name, *reply, {});
   });
   return all.text();
 }
 
-std::string lead(embedding& host, const std::string& node) {
+std::string lead(process& host, const std::string& node) {
   ctl::goal_result result{};
-  with_node(host, node, [&](auto& local, auto&) { result = ctl::take_leadership(local, node, until_timeout(host)); });
+  with_node(host, node, [&](auto& local) { result = ctl::take_leadership(local, node, until_timeout(host)); });
   return text_or_exception(result);
 }
 
 namespace {
 
 /// The bootstrap node uses its own list. Returns a remark for each node that only the list in `config` has.
-std::string describe_omitted(embedding& host, const std::string& node, const cluster& config) try {
+std::string describe_omitted(process& host, const std::string& node, const cluster& config) try {
   std::string text;
   auto members = status(host, node).members;
   for (auto& listed : config.nodes)
@@ -230,7 +235,8 @@ std::string describe_omitted(embedding& host, const std::string& node, const clu
 
 } // namespace
 
-std::string bootstrap(embedding& host, const std::string& node, const cluster& config) {
+std::string bootstrap(process& host, const std::string& node) {
+  auto& config = host.config();
   if (!status(host, node).members.empty())
     throw not_performed{"cluster '" + config.name + "' exists; nothing was changed"};
   for (auto* role : {"acceptor", "leader", "replica"})
@@ -244,7 +250,8 @@ std::string bootstrap(embedding& host, const std::string& node, const cluster& c
   return omitted.empty() ? text_or_exception(result) : "cluster '" + config.name + "' exists" + omitted;
 }
 
-std::string add_node(embedding& host, const std::string& node, const cluster& config, const cluster_node& added) {
+std::string add_node(process& host, const std::string& node, const cluster_node& added) {
+  auto& config = host.config();
   auto where = parse_endpoint(added.address);
   if (!where || where->port == 0 || where->port + config.group.value_or(0) > UINT16_MAX)
     throw not_performed{"cluster_node::address: expected HOST:PORT, found '" + added.address + "'"};
@@ -283,7 +290,7 @@ std::string add_node(embedding& host, const std::string& node, const cluster& co
   return fmt::format("node {} at {} is a member", added.name, to_string(*where));
 }
 
-void backup(embedding& host, const std::string& node, const std::filesystem::path& file) {
+void backup(process& host, const std::string& node, const std::filesystem::path& file) {
   auto check_name = [&]() -> std::optional<std::string> {
     auto exists = path_exists(file);
     if (!exists)
@@ -294,9 +301,9 @@ void backup(embedding& host, const std::string& node, const std::filesystem::pat
   };
   if (auto problem = check_name())
     throw not_performed{"backup failed: " + *problem};
-  with_node(host, node, [&](ctl::node_connection& local, process& running) {
-    ctl::fetch_options options{running.config().options_of("replica").bytes("snapshot-rate")};
-    options.is_cancelled = [&] { return host.is_stopping() || running.actor_of(node) != local.node(); };
+  with_node(host, node, [&](ctl::node_connection& local) {
+    ctl::fetch_options options{host.config().options_of("replica").bytes("snapshot-rate")};
+    options.is_cancelled = [&] { return host.is_stopping() || host.actor_of(node) != local.node(); };
     local_disk files;
     auto suffix = fmt::format(".{:016x}", system_random());
     unfinished_file unfinished{files, std::filesystem::absolute(file), suffix.c_str()};
@@ -314,15 +321,15 @@ void backup(embedding& host, const std::string& node, const std::filesystem::pat
   });
 }
 
-std::string raise_version(embedding& host, const std::string& node) {
+std::string raise_version(process& host, const std::string& node) {
   return await_change(host, node, [](auto goal, auto) { goal.setRaiseVersion(); });
 }
 
-std::string release_engine(embedding& host, const std::string& node) {
+std::string release_engine(process& host, const std::string& node) {
   return await_change(host, node, [](auto goal, auto) { goal.setReleaseEngine(); });
 }
 
-std::string apply(embedding& host, const std::string& node, const cluster& file) {
+std::string apply(process& host, const std::string& node, const cluster& file) {
   configuration wanted;
   return await_change(host, node, [&](auto goal, auto reply) {
     if (wanted.nodes().empty() || reply.getLacksNode())
@@ -331,7 +338,7 @@ std::string apply(embedding& host, const std::string& node, const cluster& file)
   });
 }
 
-std::string remove_node(embedding& host, const std::string& node, const std::string& removed) {
+std::string remove_node(process& host, const std::string& node, const std::string& removed) {
   return await_change(host, node, [&](auto goal, auto) { goal.setRemoveNode(removed); });
 }
 

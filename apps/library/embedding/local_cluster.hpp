@@ -5,6 +5,9 @@
 
 namespace synod {
 
+struct cluster;
+struct program_registry;
+
 /// The options of a `local_cluster`.
 struct local_cluster_options : embedding_options {
   std::filesystem::path data_directory{}; ///< gets a directory for each node; empty: a temporary directory, deleted at the end
@@ -18,9 +21,12 @@ struct local_cluster_options : embedding_options {
 /// The part of a `local_cluster` that does not depend on its state machine. Any thread but the loop's may call its functions.
 class basic_local_cluster {
 public:
-  /// `known`, `described` and `hooks` may be null. The hooks are for Synod's own programs, and `derived` for `local_groups`.
-  basic_local_cluster(const registry* known, const basic_machine* described, size_t size, local_cluster_options options,
-                      const program_hooks* hooks = nullptr, const cluster* derived = nullptr);
+  /// `known` and `described` may be null.
+  basic_local_cluster(const registry* known, const basic_machine* described, size_t size, local_cluster_options options);
+  /// \cond
+  /// Runs the nodes of `config`, which may be one of several groups.
+  basic_local_cluster(const program_registry& program, const cluster& config, local_cluster_options options);
+  /// \endcond
   basic_local_cluster(const basic_local_cluster&) = delete;
   basic_local_cluster& operator=(const basic_local_cluster&) = delete;
   ~basic_local_cluster();
@@ -39,11 +45,12 @@ public:
 protected:
   /// \cond
   friend class basic_local_groups;
-  std::shared_ptr<embedding> process_;
+  std::shared_ptr<process> process_;
   std::vector<std::string> names_;
   /// \endcond
 
 private:
+  void start_all(const program_registry& program, cluster config, local_cluster_options options);
   void set_running(size_t index, bool runs);
 };
 
@@ -67,8 +74,8 @@ public:
     requires std::is_void_v<State>
     : basic_local_cluster{&known, nullptr, size, std::move(options)} {}
   /// \cond
-  local_cluster(const registry* known, const basic_machine* described, local_cluster_options options, const cluster& derived)
-    : basic_local_cluster{known, described, 0, std::move(options), nullptr, &derived} {}
+  local_cluster(const program_registry& program, const cluster& config, local_cluster_options options)
+    : basic_local_cluster{program, config, std::move(options)} {}
   /// \endcond
 
   /// A node of the cluster. The member and its clients stay valid when the node stops and starts.
@@ -84,7 +91,7 @@ public:
 
   private:
     friend local_cluster;
-    member(std::shared_ptr<embedding> process, std::string name) : basic_member{std::move(process), std::move(name)} {}
+    member(std::shared_ptr<process> host, std::string name) : basic_member{std::move(host), std::move(name)} {}
   };
 
   /// Throws `std::out_of_range` for a wrong index.

@@ -3,6 +3,7 @@
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
+#include "synod/apps/library/process/memory_limits.hpp"
 #include "synod/apps/library/process/startup.hpp"
 #include "synod/apps/library/start_errors.hpp"
 
@@ -29,8 +30,17 @@ initial_cluster cluster_of_nodes(const std::map<std::string, startup>& nodes, co
 
 } // namespace
 
+std::filesystem::path make_temporary_directory(const std::string& prefix) {
+  std::error_code missing;
+  std::string pattern = (std::filesystem::temp_directory_path(missing) / (prefix + "-XXXXXX")).string();
+  if (missing || !::mkdtemp(pattern.data()))
+    throw host_failure("cannot create a temporary directory " + pattern);
+  return pattern;
+}
+
 void prepare_directories(cluster& file, const std::filesystem::path& parent) {
-  file.auto_bootstrap = true; // synod-ctl init could not reach these nodes.
+  file.memory_bytes = memory_limits{}.part_of(file, nullptr); // The default limits of a new cluster follow from it.
+  file.auto_bootstrap = true;                                 // synod-ctl init could not reach these nodes.
   local_disk files;
   std::deque<directory_lock> locks;
   std::map<std::string, startup> nodes;

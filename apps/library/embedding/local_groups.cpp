@@ -1,7 +1,8 @@
 #include "synod/apps/library/embedding/local_groups.hpp"
 
 #include "synod/actors/node/config/groups.hpp"
-#include "synod/apps/library/embedding/embedding.hpp"
+#include "synod/apps/library/embedding/cluster_source.hpp"
+#include "synod/apps/library/embedding/hosting.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -19,11 +20,10 @@ basic_local_groups::basic_local_groups(const registry* known, const basic_machin
   if (file.group_count != count)
     throw start_error{fmt::format("expected {} groups, but the cluster has {}", count, file.group_count), true};
   described_ = program.described;
-  if (options.on_fatal)
-    options.on_fatal = once_only(std::move(options.on_fatal));
+  options.on_fatal = once_only(std::move(options.on_fatal));
   for (auto& config : groups_of(file)) {
     config.groups_in_process = count;
-    groups_.push_back(make(known, described, options, config));
+    groups_.push_back(make(program, config, options));
   }
 }
 

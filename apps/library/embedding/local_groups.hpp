@@ -17,8 +17,8 @@ public:
 
 protected:
   /// \cond
-  using cluster_factory = std::shared_ptr<basic_local_cluster> (*)(const registry*, const basic_machine*, local_cluster_options,
-                                                                   const cluster&);
+  using cluster_factory = std::shared_ptr<basic_local_cluster> (*)(const program_registry&, const cluster&,
+                                                                   local_cluster_options);
 
   basic_local_groups(const registry* known, const basic_machine* described, unsigned count, size_t size,
                      local_cluster_options options, cluster_factory make);
@@ -54,9 +54,9 @@ public:
   local_cluster<State>& operator[](unsigned group) const { return static_cast<local_cluster<State>&>(*groups_.at(group)); }
 
 private:
-  static std::shared_ptr<basic_local_cluster> make_cluster(const registry* known, const basic_machine* described,
-                                                           local_cluster_options options, const cluster& derived) {
-    return std::make_shared<local_cluster<State>>(known, described, std::move(options), derived);
+  static std::shared_ptr<basic_local_cluster> make_cluster(const program_registry& program, const cluster& config,
+                                                           local_cluster_options options) {
+    return std::make_shared<local_cluster<State>>(program, config, std::move(options));
   }
 };
 

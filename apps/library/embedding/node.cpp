@@ -6,15 +6,15 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/actors/role/running/crash_report.hpp"
-#include "synod/apps/library/admin/node_connection.hpp"
 #include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/apps/library/command_line/program_options.hpp"
 #include "synod/apps/library/command_line/terminal_progress.hpp"
 #include "synod/apps/library/embedding/administration.hpp"
-#include "synod/apps/library/embedding/embedding.hpp"
+#include "synod/apps/library/embedding/cluster_source.hpp"
+#include "synod/apps/library/embedding/hosting.hpp"
 #include "synod/apps/library/logging/logging.hpp"
-#include "synod/apps/library/process/memory_limits.hpp"
 #include "synod/apps/library/restore/surviving_databases.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <iostream>
 
@@ -35,6 +35,13 @@ int export_state(const registry& known, const cluster& config, const std::filesy
     return report_error(written.error());
   std::cout << written->string() << ": has the state of the database; synod-ctl restore can now read this directory" << std::endl;
   return exit_status::clean;
+}
+
+std::shared_ptr<process> process_for(const program_registry& program, node_options& options) {
+  check_may_wait("the constructor of a node");
+  options = with_absolute_paths(std::move(options));
+  auto config = group_of_node(cluster_of(program, options), options.name, options.group);
+  return std::make_shared<process>(program, std::move(config), process_options_of(options));
 }
 
 } // namespace
@@ -84,39 +91,20 @@ std::shared_ptr<call_backend> basic_member::local_backend() const {
 }
 
 std::shared_ptr<const basic_machine> basic_member::described() const {
-  return process_->described();
+  return process_->program().described;
 }
 
-basic_node::basic_node(const registry* known, const basic_machine* described, node_options options, const program_hooks* hooks,
-                       const cluster* derived)
-  : basic_member{std::make_shared<embedding>(program_registry{known, described}, options, hooks), options.name} {
-  check_may_wait("the constructor of a node");
-  options = with_absolute_paths(std::move(options));
-  config_file_ = options.config_file;
-  secret_file_ = options.secret_file;
-  auto config = derived ? *derived : group_of_node(cluster_of(process_->program(), options), options.name, options.group);
-  options.data_directory = directory_of(config, options.data_directory);
-  process_->name_group_in_log(config);
-  if (hooks && config.groups_in_process > 1) // The program continues with its other groups.
-    process_->end_at_removal();
-  connects_ = !is_alone(options);
-  if (!connects_)
-    name_ = config.nodes.front().name;
+basic_node::basic_node(const registry* known, const basic_machine* described, node_options options)
+  : basic_node{process_for({known, described}, options), options} {}
+
+basic_node::basic_node(const std::shared_ptr<process>& host, const node_options& options)
+  : basic_member{host, host->connects() ? options.name : host->config().nodes.front().name}, secret_file_{options.secret_file} {
+  auto directory = directory_of(host->config(), options.data_directory);
   if (options.exports_state)
-    std::_Exit(export_state(process_->program().known, config, options.data_directory));
+    std::_Exit(export_state(host->program().known, host->config(), directory));
   if (options.handles_crashes)
     report_crashing_commands();
-  config.memory_bytes = memory_limits{}.part_of(config, connects_ ? config.find(name_) : nullptr);
-  if (hooks && hooks->adjust)
-    hooks->adjust(config);
-  if (options.on_leader)
-    process_->watch_leader(std::move(options.on_leader));
-  config_ = std::make_shared<const cluster>(std::move(config));
-  startup start{config_, name_, options.data_directory};
-  process_->start(start.config(), [&](process& running) {
-    auto problem = running.start(std::move(start), connects_);
-    return problem ? problem : running.publish();
-  });
+  host->start([&](const std::string&) { return directory; });
 }
 
 basic_node::~basic_node() {
@@ -134,26 +122,27 @@ void basic_node::stop() {
 }
 
 std::string basic_node::apply() const try {
-  if (config_file_.empty())
+  auto& config = process_->config();
+  if (config.path.empty())
     throw not_performed{"this node has no cluster file; use add_node()"};
-  auto file = read_cluster_file(process_->program(), config_file_, secret_file_);
-  return administration::apply(*process_, name_, value_or_throw(select_group(file, config_->group)));
+  auto file = read_cluster_file(process_->program(), config.path, secret_file_);
+  return administration::apply(*process_, name_, value_or_throw(select_group(file, config.group)));
 } catch (const start_error& why) {
   throw not_performed{why.what()};
 }
 
 std::string basic_node::bootstrap() const {
-  if (!connects_)
+  if (!process_->connects())
     throw not_performed{"a node without `cluster` or `config_file` creates its cluster by itself"};
-  if (config_->group) // An empty group of a used cluster must not start without its keys.
+  if (process_->config().group) // An empty group of a used cluster must not start without its keys.
     throw not_performed{"a cluster with groups needs synod-ctl init, which checks all groups"};
-  return administration::bootstrap(*process_, name_, *config_);
+  return administration::bootstrap(*process_, name_);
 }
 
 std::string basic_node::add_node(const cluster_node& added) const {
-  if (!connects_)
+  if (!process_->connects())
     throw not_performed{"a node without `cluster` or `config_file` has no port for other nodes"};
-  return administration::add_node(*process_, name_, *config_, added);
+  return administration::add_node(*process_, name_, added);
 }
 
 std::string basic_node::remove_node(const std::string& name) const {

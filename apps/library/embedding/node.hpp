@@ -13,10 +13,8 @@ class logger;
 
 namespace synod {
 
-class embedding;
+class process;
 class registry;
-struct cluster;
-struct program_hooks;
 
 /// The options that `node` and `local_cluster` have in common.
 struct embedding_options {
@@ -133,12 +131,12 @@ public:
 protected:
   /// \cond
   friend class basic_node_groups;
-  basic_member(std::shared_ptr<embedding> process, std::string name) : process_{std::move(process)}, name_{std::move(name)} {}
+  basic_member(std::shared_ptr<process> host, std::string name) : process_{std::move(host)}, name_{std::move(name)} {}
   std::shared_ptr<call_backend> backend() const;
   std::shared_ptr<call_backend> local_backend() const;
   std::shared_ptr<const basic_machine> described() const;
 
-  std::shared_ptr<embedding> process_;
+  std::shared_ptr<process> process_;
   std::string name_;
   /// \endcond
 };
@@ -146,10 +144,12 @@ protected:
 /// The part of a `node` that does not depend on its state machine.
 class basic_node : public basic_member {
 public:
-  /// `known`, `described` and `hooks` may be null. The hooks are for Synod's own programs. `derived` is for `node_groups`,
-  /// which has already read and checked the file.
-  basic_node(const registry* known, const basic_machine* described, node_options options, const program_hooks* hooks = nullptr,
-             const cluster* derived = nullptr);
+  /// `known` and `described` may be null.
+  basic_node(const registry* known, const basic_machine* described, node_options options);
+  /// \cond
+  /// Starts the node of `host`.
+  basic_node(const std::shared_ptr<process>& host, const node_options& options);
+  /// \endcond
   basic_node(const basic_node&) = delete;
   basic_node& operator=(const basic_node&) = delete;
   ~basic_node();
@@ -184,10 +184,7 @@ public:
   std::string remove_node(const std::string& name) const;
 
 private:
-  std::filesystem::path config_file_;
   std::filesystem::path secret_file_;
-  std::shared_ptr<const cluster> config_;
-  bool connects_ = false;
 };
 
 /// A node of a cluster, in the caller's process. The constructor needs no other node, so one thread can start several. Calls wait
@@ -212,9 +209,7 @@ public:
     requires std::is_void_v<State>
     : basic_node{&known, nullptr, std::move(options)} {}
   /// \cond
-  node(const registry* known, const basic_machine* described, node_options options, const cluster& derived,
-       const program_hooks* hooks)
-    : basic_node{known, described, std::move(options), hooks, &derived} {}
+  node(const std::shared_ptr<process>& host, const node_options& options) : basic_node{host, options} {}
   /// \endcond
 
   /// Returns a client that prefers this node's replica. All clients of a node share one session and its limits.

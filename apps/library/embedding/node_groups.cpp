@@ -5,8 +5,10 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/never_destroyed.hpp"
-#include "synod/apps/library/embedding/embedding.hpp"
+#include "synod/apps/library/embedding/cluster_source.hpp"
+#include "synod/apps/library/embedding/hosting.hpp"
 #include "synod/apps/library/embedding/outside_client.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -52,30 +54,28 @@ public:
   runner(const registry* known, const basic_machine* described, node_options options)
     : program_{known, described}, options_{with_absolute_paths(std::move(options))}, file_{cluster_of(program_, options_)} {
     backends = std::make_shared<group_backends>(file_.group_count);
-    if (options_.on_fatal)
-      options_.on_fatal = once_only(std::move(options_.on_fatal));
+    options_.on_fatal = once_only(std::move(options_.on_fatal));
   }
 
-  void start(const registry* known, node_factory make, const hooks_factory& hooks_of) {
+  void start(node_factory make, const process_factory& make_process) {
     auto local = choose_hosted_groups();
-    std::map<unsigned, program_hooks> hooks;
+    std::map<unsigned, std::shared_ptr<process>> hosts;
     for (auto group : local) {
-      nodes[group] = nullptr;
-      if (hooks_of)
-        has_clients_ = (hooks[group] = hooks_of(group_of(file_, group))).has_client;
-    }
-    for_each_group(local, [&](unsigned group) {
       auto config = group_of(file_, group);
       config.groups_in_process = static_cast<unsigned>(local.size());
-      auto& started = nodes.at(group) = make(known, described().get(), options_, config, hooks_of ? &hooks.at(group) : nullptr);
+      hosts[group] =
+        make_process ? make_process(config, options_) : std::make_shared<process>(program_, config, process_options_of(options_));
+      has_clients_ = hosts[group]->options().client.has_value();
+      nodes[group] = nullptr;
+    }
+    for_each_group(local, [&](unsigned group) {
+      auto& started = nodes.at(group) = make(hosts.at(group), options_);
       backends->set(group, started->backend());
     });
     for (unsigned group = 0; group < file_.group_count; ++group)
       if (!nodes.contains(group))
         connect(group);
     running_ = {local.begin(), local.end()};
-    if (!has_clients_ && local.size() == 1) // `run_node` never calls `wait`, and stops when its only group leaves.
-      return;
     for (auto group : local)
       watchers_.push_back(std::async(std::launch::async, [this, group] { watch(group); }));
   }
@@ -211,11 +211,11 @@ private:
 };
 
 basic_node_groups::basic_node_groups(const registry* known, const basic_machine* described, node_options options,
-                                     node_factory make, const hooks_factory& hooks_of) {
+                                     node_factory make, const process_factory& make_process) {
   check_may_wait("the constructor of node_groups");
   runner_ = std::make_shared<runner>(known, described, std::move(options));
   try {
-    runner_->start(known, make, hooks_of);
+    runner_->start(make, make_process);
   } catch (const std::system_error&) { // There are no further threads.
     runner_->stop();
     throw start_error{text_of(std::current_exception()), false};

@@ -6,13 +6,15 @@
 
 namespace synod {
 
+struct cluster;
+
 /// The part of a `node_groups` that does not depend on its state machine. Any thread may call its functions, but those that wait
 /// throw `std::logic_error` in the loop of any group.
 class basic_node_groups {
 public:
   /// \cond
-  /// For `run_node`. Gets each local group before any of them starts.
-  using hooks_factory = std::function<program_hooks(const cluster& group)>;
+  /// Creates the process of a local group. Gets all those groups before any of them starts.
+  using process_factory = std::function<std::shared_ptr<process>(cluster group, const node_options& options)>;
   /// \endcond
 
   basic_node_groups(const basic_node_groups&) = delete;
@@ -34,11 +36,10 @@ public:
 
 protected:
   /// \cond
-  using node_factory = std::shared_ptr<basic_node> (*)(const registry*, const basic_machine*, node_options, const cluster&,
-                                                       const program_hooks*);
+  using node_factory = std::shared_ptr<basic_node> (*)(const std::shared_ptr<process>&, const node_options&);
 
   basic_node_groups(const registry* known, const basic_machine* described, node_options options, node_factory make,
-                    const hooks_factory& hooks_of = {});
+                    const process_factory& make_process = {});
   basic_node& node_of(unsigned group) const;
   std::shared_ptr<const group_backends> backends() const;
   std::shared_ptr<const basic_machine> described() const;
@@ -79,8 +80,8 @@ public:
     requires std::is_void_v<State>
     : basic_node_groups{&known, nullptr, std::move(options), make_node} {}
   /// \cond
-  node_groups(const registry* known, const basic_machine* described, node_options options, const hooks_factory& hooks_of)
-    : basic_node_groups{known, described, std::move(options), make_node, hooks_of} {}
+  node_groups(const registry* known, const basic_machine* described, node_options options, const process_factory& make_process)
+    : basic_node_groups{known, described, std::move(options), make_node, make_process} {}
   /// \endcond
 
   /// Returns the clients of all groups. They reach the groups of other processes as `connect` does, also after `stop`.
@@ -90,9 +91,8 @@ public:
   node<State>& group(unsigned number) const { return static_cast<node<State>&>(node_of(number)); }
 
 private:
-  static std::shared_ptr<basic_node> make_node(const registry* known, const basic_machine* described, node_options options,
-                                               const cluster& derived, const program_hooks* hooks) {
-    return std::make_shared<node<State>>(known, described, std::move(options), derived, hooks);
+  static std::shared_ptr<basic_node> make_node(const std::shared_ptr<process>& host, const node_options& options) {
+    return std::make_shared<node<State>>(host, options);
   }
 };
 

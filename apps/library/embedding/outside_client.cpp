@@ -4,8 +4,12 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/actors/transport/loop_scheduler.hpp"
-#include "synod/apps/library/embedding/embedding.hpp"
+#include "synod/actors/transport/system_config.hpp"
+#include "synod/actors/transport/watchdog.hpp"
+#include "synod/apps/library/call_queue.hpp"
 #include "synod/apps/library/embedding/replica_finder.hpp"
+#include "synod/apps/library/logging/named_loggers.hpp"
+#include "synod/apps/library/process/own_thread.hpp"
 
 #include <unistd.h>
 

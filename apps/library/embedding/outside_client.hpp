@@ -1,6 +1,7 @@
 // The actors of a client outside the cluster.
 #pragma once
 
+#include "synod/actors/role/cluster.hpp"
 #include "synod/apps/library/embedding/connect.hpp"
 
 #include <caf/error.hpp>

@@ -15,12 +15,14 @@
 #include "synod/actors/transport/socket_server.hpp"
 #include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/apps/library/command_line/program_options.hpp"
-#include "synod/apps/library/embedding/embedding.hpp"
-#include "synod/apps/library/embedding/local_cluster.hpp"
+#include "synod/apps/library/embedding/cluster_source.hpp"
+#include "synod/apps/library/embedding/hosting.hpp"
+#include "synod/apps/library/embedding/local_directories.hpp"
 #include "synod/apps/library/embedding/service_reports.hpp"
 #include "synod/apps/library/logging/logging.hpp"
 #include "synod/apps/library/logging/service_manager.hpp"
 #include "synod/apps/library/process/process.hpp"
+#include "synod/apps/library/start_errors.hpp"
 #include "synod/messages/versions.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -199,7 +201,7 @@ public:
   }
 
   /// Call it after all nodes have started. An earlier SIGHUP needs no reload, because changed files are also found by polling.
-  void mark_started(std::vector<process*> running, std::chrono::milliseconds drain_time) {
+  void mark_started(std::vector<std::shared_ptr<process>> running, std::chrono::milliseconds drain_time) {
     std::lock_guard guard{mutex_};
     drain_time_ = drain_time;
     running_ = std::move(running);
@@ -228,7 +230,7 @@ private:
   void drain() {
     notify_service_manager(
       fmt::format("STOPPING=1\nEXTEND_TIMEOUT_USEC={}", 2 * (drain_time_ + max_shutdown_time) / std::chrono::microseconds{1}));
-    for (auto* one : running_)
+    for (auto& one : running_)
       one->announce_stop(drain_time_);
     auto end = std::chrono::steady_clock::now() + drain_time_;
     for (std::chrono::nanoseconds left; (left = end - std::chrono::steady_clock::now()).count() > 0;) {
@@ -242,7 +244,7 @@ private:
   on_hangup hangup_;
   std::chrono::milliseconds drain_time_{0};
   std::mutex mutex_;
-  std::vector<process*> running_; // one for each group; empty during the start
+  std::vector<std::shared_ptr<process>> running_; // one for each group; empty during the start
   std::function<void()> on_abandoned_ = [] {};
   std::latch has_drained_{1};
 };
@@ -300,12 +302,14 @@ std::optional<endpoint> open_dev_http(process& running, const cluster& config, s
     return node.node_port().port == port
            || std::ranges::any_of(node.ports, [port](auto& other) { return other.to_bind().port == port; });
   });
-  auto bound = running.open_dev_http(is_used && !wanted ? uint16_t{0} : port, in_container);
-  if (!bound && (wanted || bound.error() == caf::sec::invalid_argument))
-    flush_and_exit(report_error(bound.error()));
-  if (!bound)
-    print_warning(text_of(bound.error()) + "; choose another port with --http-port");
-  return bound ? std::optional{endpoint{"127.0.0.1", bound->port}} : std::nullopt;
+  try {
+    return endpoint{"127.0.0.1", running.open_dev_http(is_used && !wanted ? uint16_t{0} : port, in_container).port};
+  } catch (const start_error& why) {
+    if (wanted || why.is_bad_input())
+      throw;
+    print_warning(std::string{why.what()} + "; choose another port with --http-port");
+    return std::nullopt;
+  }
 }
 
 /// Reports that a removed node cannot start. Returns the exit status. A service that stays enabled must not fail at each boot.
@@ -329,12 +333,12 @@ int report_removed(const std::string& name, const fs::path& directory) {
   }
 }
 
-program_hooks hooks_for(const common_program_options& options) {
-  program_hooks hooks;
-  hooks.process_options.make_log = [options](auto& node) { return make_logger(node, options.log_level, options.log_json); };
-  hooks.process_options.before_exit = [](auto&) { remove_temporary_directory(); };
-  hooks.on_failure = exit_after;
-  return hooks;
+/// Adapts the options to a program that logs to standard error, and exits after its nodes.
+process_options until_exit(process_options options) {
+  options.before_exit = remove_temporary_directory;
+  options.on_failed_start = exit_after;
+  options.keeps_actor_system = true;
+  return options;
 }
 
 /// Returns the data directories that exist for the node: its own, or those of the groups that it should run.
@@ -359,60 +363,43 @@ bool stays_removed(const registry& known, const node_program_options& options, c
   return !file || !file->find(options.node) || !file->self_healing;
 }
 
-/// The groups of `run_node`. A cluster without groups counts as one.
-class hosted_groups {
-public:
-  hosted_groups(const node_program_options& options, bool has_client) : options_{options}, has_client_{has_client} {}
+/// Creates the process of one group of `run_node`. A cluster without groups counts as one.
+std::shared_ptr<process> make_process(const program_registry& program, cluster config, const node_options& given, bool has_client,
+                                      service_reports& reports) {
+  auto self = *config.find(given.name);
+  if (config.group && !given.group && self.has("gateway")) // A user might expect that it routes keys.
+    throw bad_input(fmt::format("{} has {} groups, and a gateway serves only one of them: select one with --group",
+                                config.path.string(), config.group_count));
+  auto count = config.groups_in_process;
+  for (auto& text : fit_into_descriptors(config, std::vector(count, self), self.http ? count : 0))
+    if (reports.empty())
+      print_warning(text);
+  auto options = until_exit(process_options_of(given));
+  options.service = reports.add(config.group.value_or(0));
+  options.ends_at_removal = count > 1; // The program continues with its other groups.
+  if (!has_client)
+    options.client.reset();
+  return std::make_shared<process>(program, std::move(config), std::move(options));
+}
 
-  program_hooks add(const cluster& group) {
-    auto& self = *group.find(options_.node);
-    if (group.group && !options_.group && self.has("gateway")) // A user might expect that it routes keys.
-      throw start_error{fmt::format("{} has {} groups, and a gateway serves only one of them: select one with --group",
-                                    options_.config_file, group.group_count),
-                        true};
-    drain_time_ = group.drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0});
-    ports_ = self.ports;
-    auto hooks = hooks_for(options_);
-    hooks.has_client = has_client_;
-    hooks.process_options.service = reports_.add(group.group.value_or(0));
-    hooks.adjust = [self, is_first = running_.empty()](cluster& config) {
-      auto count = config.groups_in_process;
-      for (auto& text : fit_into_descriptors(config, std::vector(count, self), self.http ? count : 0))
-        if (is_first)
-          print_warning(text);
-    };
-    hooks.before_start = [this, index = running_.size()](process& created, const cluster&) { running_[index] = &created; };
-    running_.push_back(nullptr);
-    return hooks;
-  }
-
-  /// Call it when all groups have started.
-  void announce_start(signal_waiter& signal) {
-    // With further groups or with clients, the program has work while a group waits for its cluster.
-    auto* only = running_.size() == 1 && !has_client_ ? running_.front() : nullptr;
-    if (only && only->has_waited()) { // The service counts as started, because the boot would otherwise wait too.
-      notify_service_manager("READY=1");
-      only->await_roles();
-    }
-    signal.mark_started(running_, drain_time_);
-    std::cout << "ready node=" << options_.node;
-    for (auto& port : ports_)
-      if (auto clients = only ? only->clients_at(options_.node, port.key) : std::nullopt)
-        std::cout << ' ' << port.key << '=' << to_string(*clients);
-    std::cout << std::endl;
+/// Call it when all groups have started.
+void announce_start(const std::vector<std::shared_ptr<process>>& groups, signal_waiter& signal) {
+  auto& first = *groups.front();
+  auto& self = *first.config().find(first.options().node);
+  // With further groups or with clients, the program has work while a group waits for its cluster.
+  auto is_plain = groups.size() == 1 && !first.options().client;
+  if (is_plain && first.has_waited()) { // The service counts as started, because the boot would otherwise wait too.
     notify_service_manager("READY=1");
+    first.await_roles();
   }
-
-private:
-  const node_program_options& options_;
-  bool has_client_;
-  service_reports reports_{{.leave = [] { ::kill(::getpid(), SIGTERM); },
-                            .report_status = [](const std::string& text) { notify_service_manager("STATUS=" + text); },
-                            .report_alive = feed_watchdog}};
-  std::vector<process*> running_;
-  std::vector<client_port> ports_;
-  std::chrono::milliseconds drain_time_{0};
-};
+  signal.mark_started(groups, first.config().drain_time.value_or(self.http ? default_drain_time : std::chrono::seconds{0}));
+  std::cout << "ready node=" << self.name;
+  for (auto& port : self.ports)
+    if (auto clients = is_plain ? first.clients_at(self.name, port.key) : std::nullopt)
+      std::cout << ' ' << port.key << '=' << to_string(*clients);
+  std::cout << std::endl;
+  notify_service_manager("READY=1");
+}
 
 } // namespace
 
@@ -437,13 +424,16 @@ int internal::node_program::run(int argc, char** argv) const try {
   signal.on_abandoned_start(crash_undo_for(directories));
   node_options of_node{{.client = client},     options.config_file, options.node,
                        options.data_directory, options.secret_file, options.exports_state};
-  // A logger needs a descriptor. A plain node has only its own, and first checks the limit on those.
-  if (serve || directories != std::vector<fs::path>{options.data_directory})
-    of_node.logger = make_logger(options.node, options.log_level, options.log_json);
+  of_node.logger = make_logger(options.node, options.log_level, options.log_json);
   of_node.group = options.group;
-  hosted_groups groups{options, serve != nullptr};
-  auto node = start(of_node, [&](const cluster& group) { return groups.add(group); });
-  groups.announce_start(signal);
+  service_reports reports{{.leave = [] { ::kill(::getpid(), SIGTERM); },
+                           .report_status = [](const std::string& text) { notify_service_manager("STATUS=" + text); },
+                           .report_alive = feed_watchdog}};
+  std::vector<std::shared_ptr<process>> groups;
+  auto node = start(of_node, [&](cluster group, const node_options& given) {
+    return groups.emplace_back(make_process(program, std::move(group), given, serve != nullptr, reports));
+  });
+  announce_start(groups, signal);
 
   std::stop_source stop;
   auto served = std::async(serve ? std::launch::async : std::launch::deferred, [&] {
@@ -500,24 +490,21 @@ int run_dev(const registry& known, int argc, char** argv) try {
   for (auto& node : file.nodes)
     check_node(file, node.name, fs::path{options.data_directory} / node.name);
   auto& signal = *new signal_waiter{waited_for, on_hangup::stop}; // Never freed, because its thread never ends.
-  process* running = nullptr;
-  std::optional<endpoint> http;
-  auto hooks = hooks_for(options);
-  hooks.config = *config;
-  hooks.before_start = [&](process& created, const cluster& all) {
-    running = &created;
-    http = open_dev_http(created, all, options.http_port, options.in_container);
-  };
-  basic_local_cluster nodes{&known, nullptr, 0, {{}, options.data_directory}, &hooks};
+  prepare_directories(*config, options.data_directory);
+  auto log = make_logger(config->name, options.log_level, options.log_json);
+  // Never freed, because the web UI's threads may use it until the exit.
+  auto& running = *new auto{std::make_shared<process>(program_registry{&known, nullptr}, *config, until_exit({.logger = log}))};
+  auto http = open_dev_http(*running, *config, options.http_port, options.in_container);
+  running->start([&](const std::string& name) { return directory_of(*config, fs::path{options.data_directory} / name); });
   signal.mark_started({running}, {}); // All nodes stop together, so clients have nowhere else to go.
   print_dev_banner(known, *running, *config, options.data_directory + (temporary_directory.empty() ? "" : " (deleted at exit)"),
                    http);
   // Without a cluster file, the user has not asked for that many clients. A gateway warns when it refuses one.
   auto level = options.config_file.empty() ? spdlog::level::info : spdlog::level::warn;
   for (auto& text : lowered)
-    make_logger(config->name, options.log_level, options.log_json)->log(level, text);
+    log->log(level, text);
   signal.wait();
-  nodes.shut_down();
+  running->stop();
   flush_and_exit(exit_status::clean);
 } catch (...) {
   exit_after(std::current_exception());

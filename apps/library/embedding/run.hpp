@@ -32,15 +32,15 @@ struct node_program {
   const registry* known;
   const basic_machine* described;
   client_options client;
-  std::function<std::shared_ptr<basic_node_groups>(node_options, const basic_node_groups::hooks_factory&)> start;
+  std::function<std::shared_ptr<basic_node_groups>(node_options, const basic_node_groups::process_factory&)> start;
   std::function<void(basic_node_groups&, std::stop_token)> serve; ///< may be empty
 
   template <class State>
   static node_program of(const registry* known, const basic_machine* described, node_function<State> serve,
                          client_options client) {
     node_program made{known, described, client, {}, {}};
-    made.start = [=](node_options options, auto& hooks_of) {
-      return std::make_shared<node_groups<State>>(known, described, std::move(options), hooks_of);
+    made.start = [=](node_options options, auto& make_process) {
+      return std::make_shared<node_groups<State>>(known, described, std::move(options), make_process);
     };
     if (serve)
       made.serve = [serve = std::move(serve)](basic_node_groups& node, std::stop_token stop) {

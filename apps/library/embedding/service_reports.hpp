@@ -17,6 +17,7 @@ public:
   ///
   /// The process is alive when each group has reported so, because one loop may freeze alone. It leaves with its last group.
   service_hooks add(unsigned group);
+  bool empty() const { return groups_.empty(); }
 
 private:
   struct group_state {

@@ -296,8 +296,8 @@ caf::error hosted_node::start(std::function<void(const initial_cluster&)> on_fou
     return problem;
   if (is_waiting() && !options_.connects)
     return invalid_input(start.defect().value_or(start.path().string() + ": was wiped"));
-  if (options_.spawn_client) // Calls wait in the client until the node actor gives it a replica.
-    add_role({embedded_client_name, options_.spawn_client(self().name, environment_, *start.config(), start.next_id())});
+  if (options_.calls) // Calls wait in the client until the node actor gives it a replica.
+    add_role({embedded_client_name, options_.calls->attach(environment_, *start.config(), start.next_id())});
   if (!is_waiting())
     return start_roles();
   actor_ = spawn_waiting_node(
@@ -356,7 +356,8 @@ caf::error hosted_node::claim() {
   if (environment_->start.config()->group)
     make_parent_private(environment_->start.path(), *options_.log);
   make_private(environment_->start.path(), self().roles, *options_.log);
-  return options_.open_http();
+  options_.open_http();
+  return caf::none;
 }
 
 remote_actors hosted_node::start_actor_directory() {

@@ -5,6 +5,7 @@
 #include "synod/actors/role/definition.hpp"
 #include "synod/actors/role/registry.hpp"
 #include "synod/actors/transport/listener.hpp"
+#include "synod/apps/library/call_queue.hpp"
 #include "synod/apps/library/process/startup.hpp"
 #include "synod/apps/library/process/web_ui_factory.hpp"
 
@@ -14,9 +15,6 @@
 #include <vector>
 
 namespace synod {
-
-/// Spawns the client of an embedded node.
-using client_factory = std::function<caf::actor(const std::string& node, const environment_ptr&, const cluster&, node_id)>;
 
 /// Owns the data directory, the roles, the node actor and the ports of a node, from `start` to `stop`. A node that starts again
 /// is a new object. All functions may block, so they must not run in the loop. They are not thread-safe.
@@ -31,10 +29,10 @@ public:
     bool connects;                                                ///< false if all nodes are in this process
     uint64_t open_files;                                          ///< this node's share of the limit
     node_observer* observer;                                      ///< may be null
-    std::function<caf::error()> open_http;                        ///< called when the node has locked its directory
+    std::function<void()> open_http;                              ///< called when the node has locked its directory
     std::function<void(const std::string& why, int status)> exit; ///< after a fatal error
     service_hooks service;
-    client_factory spawn_client;                       ///< may be empty; the actor gets `peer` messages and drains
+    std::shared_ptr<call_queue> calls;                 ///< of the program's clients; may be null
     std::function<void(const caf::actor&)> on_spawned; ///< called for each role and for the node actor
   };
 

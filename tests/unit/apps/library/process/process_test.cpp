@@ -5,11 +5,9 @@
 #include "string_machine.hpp"
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/apps/library/command_line/command_line.hpp"
-#include "synod/apps/library/logging/logging.hpp"
 
 #include <doctest/doctest.h>
 
-#include <iostream>
 #include <sstream>
 
 namespace synod::process_test {
@@ -32,13 +30,15 @@ roles = ["replica", "leader", "acceptor", "broken"]
                                 "file.conf", known);
     REQUIRE(config);
     config->nodes[0].address.port = 0; // No peer connects.
-    auto shared = std::make_shared<const cluster>(*config);
-    process subject{known, shared, {[](auto& node) { return make_logger(node, "off", false); }}};
-    auto* before = std::cerr.rdbuf(errors.rdbuf());
-    auto status = report_error(subject.start({shared, "a", directory.path() / "a"}, false));
-    std::cerr.rdbuf(before);
-    subject.stop();
-    return status;
+    auto subject = std::make_shared<process>(program_registry{&known, nullptr}, *config, process_options{});
+    try {
+      subject->start([this](const std::string& name) { return directory.path() / name; });
+    } catch (const start_error& why) {
+      errors << "error: " << why.what() << "\n";
+      return why.is_bad_input() ? exit_status::bad_arguments : exit_status::failed;
+    }
+    subject->stop();
+    return exit_status::clean;
   }
 
   registry known = test::with_strings();

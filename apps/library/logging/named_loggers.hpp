@@ -8,6 +8,15 @@
 
 namespace synod {
 
+/// Returns `given`, or a logger that writes nothing.
+inline std::shared_ptr<spdlog::logger> logger_or_none(std::shared_ptr<spdlog::logger> given) {
+  if (given)
+    return given;
+  auto none = std::make_shared<spdlog::logger>("synod");
+  none->set_level(spdlog::level::off);
+  return none;
+}
+
 /// Each node and group logs under its own name, and therefore to a clone of the program's logger. spdlog has no event for a
 /// change of the level, so the owner calls `follow_level` periodically. Thread-safe.
 ///
