@@ -6,10 +6,10 @@
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/replica/snapshots/snapshot_file.hpp"
-#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
 #include "synod/apps/library/restore/restore.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -81,7 +81,7 @@ caf::expected<std::filesystem::path> restore_target(const cluster& config, const
   return directory_of(config, of_node);
 }
 
-caf::expected<std::vector<std::string>> paths_for_restore(const cluster& config, const std::vector<std::string>& given) {
+std::vector<std::string> paths_for_restore(const cluster& config, const std::vector<std::string>& given) {
   std::vector<std::string> found;
   caf::error missing;
   for (auto& source : std::span{given}.first(given.size() - 1)) // A surviving node need not have had each group.
@@ -90,11 +90,9 @@ caf::expected<std::vector<std::string>> paths_for_restore(const cluster& config,
     else
       missing = part.error();
   if (found.empty())
-    return missing;
-  auto target = restore_target(config, given.back());
+    throw_if(missing);
   local_disk files;
-  if (auto problem = target ? check_target(files, *target) : target.error())
-    return problem;
+  check_target(files, value_or_throw(restore_target(config, given.back())));
   found.push_back(given.back());
   return found;
 }

@@ -26,8 +26,8 @@ caf::expected<std::filesystem::path> restore_source(const cluster& config, const
 caf::expected<std::filesystem::path> restore_target(const cluster& config, const std::filesystem::path& given);
 
 /// Returns the paths for one group of a restore of all groups: the sources that have its data, and then the node's directory.
-/// Returns an error if no source has the data, or if the directory is in use.
-caf::expected<std::vector<std::string>> paths_for_restore(const cluster& config, const std::vector<std::string>& given);
+/// Throws `start_error` if no source has the data, or if the directory is in use.
+std::vector<std::string> paths_for_restore(const cluster& config, const std::vector<std::string>& given);
 
 /// Returns whether a restore has completed the directory, and no node has started in it.
 bool is_unused_restore(const std::filesystem::path& directory);

@@ -109,34 +109,34 @@ bool is_within(const fs::path& path, const fs::path& parent) {
 
 } // namespace
 
-int restore_backup(const registry& known, const cluster& file, const fs::path& backup, const fs::path& directory, bool json) {
+int restore_backup(const registry& known, const cluster& file, const fs::path& backup, const fs::path& directory, bool json) try {
   local_tools local{known};
   auto restored = restore_from_backup(local.tools, file, backup, directory);
   local.shown.clear();
-  if (!restored)
-    return failure(synod::text_of(restored.error()));
-  auto& info = restored->info;
-  if (hash_slot_range::of_cluster(restored->origin.cluster) != hash_slot_range::of_cluster(file.name))
+  auto& info = restored.info;
+  if (hash_slot_range::of_cluster(restored.origin.cluster) != hash_slot_range::of_cluster(file.name))
     print_warning(fmt::format("'{}' also has the foreign keys of other groups, because the backup is of '{}'; delete them with a "
                               "command of the application, or sums over all groups count them several times",
-                              file.name, restored->origin.cluster));
-  if (restored->version != restored->old_version)
+                              file.name, restored.origin.cluster));
+  if (restored.version != restored.old_version)
     print_warning(
       fmt::format("the backup has version {}, and the new cluster has version {}{}{}. To keep the version, set "
                   "replica.hold-version, and restore into an empty directory again",
-                  to_string(restored->old_version), to_string(restored->version),
-                  restored->changes.empty() ? "" : ", in which these results change: ", fmt::join(restored->changes, "; ")));
+                  to_string(restored.old_version), to_string(restored.version),
+                  restored.changes.empty() ? "" : ", in which these results change: ", fmt::join(restored.changes, "; ")));
   if (json)
     std::cout << json_text(nlohmann::json{{"node", file.bootstrap_node().name},
                                           {"directory", directory.string()},
                                           {"slot_out", info.slot_out},
-                                          {"changed_results", restored->changes}})
+                                          {"changed_results", restored.changes}})
               << std::endl;
   else
     print_created(
       directory, file,
-      fmt::format("backup {:016x} of cluster '{}', every slot below {}", info.token, restored->origin.cluster, info.slot_out));
+      fmt::format("backup {:016x} of cluster '{}', every slot below {}", info.token, restored.origin.cluster, info.slot_out));
   return exit_status::clean;
+} catch (const start_error& why) {
+  return failure(why.what());
 }
 
 int restore_survivors(const registry& known, const cluster& file, const survivor_options& options, const fs::path& directory,
@@ -150,21 +150,26 @@ int restore_survivors(const registry& known, const cluster& file, const survivor
   }
   local_tools local{known};
   nlohmann::json summary;
-  auto created = synod::restore_survivors(local.tools, file, options, directory, [&](const survivor_report& report) {
-    local.shown.clear();
-    for (auto& warning : report.warnings)
-      std::cerr << "warning: " << warning << std::endl;
-    summary = json_of(report);
-    if (!json)
-      print_report(report, options.past_gaps, !options.failed_slots.empty());
-  });
+  std::optional<std::string> refusal;
+  try {
+    synod::restore_survivors(local.tools, file, options, directory, [&](const survivor_report& report) {
+      local.shown.clear();
+      for (auto& warning : report.warnings)
+        std::cerr << "warning: " << warning << std::endl;
+      summary = json_of(report);
+      if (!json)
+        print_report(report, options.past_gaps, !options.failed_slots.empty());
+    });
+  } catch (const start_error& why) {
+    refusal = why.what();
+  }
   local.shown.clear();
-  if (created)
+  if (!refusal)
     summary.update({{"node", file.bootstrap_node().name}, {"directory", directory.string()}});
   if (json && !summary.is_null()) // A program needs the gaps that have stopped the restore.
     std::cout << json_text(summary) << std::endl;
-  if (!created)
-    return failure(synod::text_of(created.error()));
+  if (refusal)
+    return failure(*refusal);
   if (!json)
     print_created(directory, file, "surviving data");
   return exit_status::clean;

@@ -195,11 +195,12 @@ int restore_groups(const synod::registry& known, const synod::cluster& file, con
     });
   std::map<unsigned, std::vector<std::string>> resolved;
   for (auto group : own.mapped())
-    if (auto found = paths_for_restore(synod::group_of(file, group), paths))
-      resolved[group] = std::move(*found);
-    else
-      return synod::report_error(
-        synod::with_context(fmt::format("nothing was restored, because of group {}", group), found.error()));
+    try {
+      resolved[group] = paths_for_restore(synod::group_of(file, group), paths);
+    } catch (const synod::start_error& why) {
+      throw synod::start_error{fmt::format("nothing was restored, because of group {}: {}", group, why.what()),
+                               why.is_bad_input()};
+    }
   auto worst = run_for_each(own.mapped(), json, [&](unsigned group) {
     return restore_from(known, synod::group_of(file, group), node, resolved.at(group), options, json);
   });
@@ -456,6 +457,8 @@ void synod::run_control(const registry& known, int argc, char** argv) {
     status = run(known, argc, argv);
   } catch (const std::filesystem::filesystem_error& problem) { // For example, the working directory was deleted.
     status = synod::failure(problem.what());
+  } catch (const synod::start_error& why) {
+    status = synod::report_error(why);
   }
   if (!std::cout.flush() && status == synod::exit_status::clean)
     status = synod::failure("cannot write to standard output");

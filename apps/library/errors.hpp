@@ -19,7 +19,7 @@ public:
   virtual bool may_have_been_performed() const { return false; }
 };
 
-/// A node cannot start, or a client cannot connect.
+/// A node cannot start, a client cannot connect, or a restore has failed.
 class start_error : public error {
 public:
   start_error(const std::string& text, bool is_bad_input) : error{text}, is_bad_input_{is_bad_input} {}

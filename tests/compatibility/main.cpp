@@ -114,7 +114,7 @@ std::vector<std::string> results_of(const fs::path& directory) {
   read_cluster_file(from);
   perform_log(from);
   for (std::string name : {"snapshot", "backup"}) {
-    auto state = value_of(read_state(from.tools(), from.path / name, from.config));
+    auto state = read_state(from.tools(), from.path / name, from.config);
     from.results.push_back(name + " => " + describe_state(state));
   }
   verify_nodes(from, "data");

@@ -110,6 +110,10 @@ int report_error(const caf::error& problem) {
   return problem == caf::sec::invalid_argument ? bad_arguments(text_of(problem)) : failure(text_of(problem));
 }
 
+int report_error(const start_error& why) {
+  return why.is_bad_input() ? bad_arguments(why.what()) : failure(why.what());
+}
+
 int bad_arguments(const std::string& why) {
   print(spdlog::level::err, "error: ", why);
   return exit_status::bad_arguments;

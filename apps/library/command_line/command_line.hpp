@@ -1,6 +1,8 @@
 // Option parsing and exit statuses, shared by all executables.
 #pragma once
 
+#include "synod/apps/library/errors.hpp"
+
 #include <caf/error.hpp>
 
 #include <memory>
@@ -34,6 +36,7 @@ caf::error parse_command_line(CLI::App& app, int argc, char** argv);
 /// Prints the error to standard error, and returns `bad_arguments` for `invalid_argument` and `failed` for other errors. For
 /// `user_shutdown`, prints nothing and returns `clean`.
 int report_error(const caf::error& problem);
+int report_error(const start_error& why);
 /// Prints the error to standard error and returns `exit_status::bad_arguments`.
 int bad_arguments(const std::string& why);
 /// Prints the error to standard error and returns `exit_status::failed`.

@@ -23,7 +23,7 @@ namespace synod {
 namespace {
 
 /// Returns the exit status.
-int export_state(const registry& known, const cluster& config, const std::filesystem::path& directory) {
+int export_state(const registry& known, const cluster& config, const std::filesystem::path& directory) try {
   local_disk files;
   terminal_progress shown;
   directory_lock lock;
@@ -31,10 +31,10 @@ int export_state(const registry& known, const cluster& config, const std::filesy
                             [&](auto& locked) { return lock.acquire(locked); }};
   auto written = export_database(tools, config, directory);
   shown.clear();
-  if (!written)
-    return report_error(written.error());
-  std::cout << written->string() << ": has the state of the database; synod-ctl restore can now read this directory" << std::endl;
+  std::cout << written.string() << ": has the state of the database; any restore can now read this directory" << std::endl;
   return exit_status::clean;
+} catch (const start_error& why) {
+  return report_error(why);
 }
 
 std::shared_ptr<process> process_for(const program_registry& program, node_options& options) {

@@ -327,7 +327,7 @@ int report_removed(const std::string& name, const fs::path& directory) {
   try {
     std::rethrow_exception(thrown);
   } catch (const start_error& why) {
-    flush_and_exit(why.is_bad_input() ? bad_arguments(why.what()) : failure(why.what()));
+    flush_and_exit(report_error(why));
   } catch (...) {
     flush_and_exit(failure(error_prefix + text_of(thrown)));
   }

@@ -22,6 +22,7 @@
 #include "synod/apps/library/process/memory_limits.hpp"
 #include "synod/apps/library/process/operation_watchdog.hpp"
 #include "synod/apps/library/process/tmpfs_pages.hpp"
+#include "synod/apps/library/start_errors.hpp"
 #include "synod/messages/status.hpp"
 #include "synod/messages/versions.hpp"
 
@@ -61,15 +62,15 @@ caf::error cannot_listen_for_nodes(const node_description& node, const caf::erro
   return {cause.code(), cause.category(), caf::make_message(std::move(text))};
 }
 
-/// Returns an error if the node cannot listen at its ports. Skips port 0, which selects any free port.
-caf::error check_ports(const node_description& node) {
+/// Throws if the node cannot listen at its ports. Skips port 0, which selects any free port.
+void check_ports(const node_description& node) {
   if (node.address.port != 0)
     if (auto problem = try_bind(peer_address_of(node)))
-      return cannot_listen_for_nodes(node, problem);
+      throw_if(cannot_listen_for_nodes(node, problem));
   for (auto& port : node.ports)
     if (auto problem = port.to_bind().port != 0 ? try_bind(port.to_bind()) : caf::error{})
-      return with_context(fmt::format("node {}: cannot listen at {} for clients", node.name, to_string(port.to_bind())), problem);
-  return caf::none;
+      throw_if(
+        with_context(fmt::format("node {}: cannot listen at {} for clients", node.name, to_string(port.to_bind())), problem));
 }
 
 /// Logs a bound address. Debian maps a host's own name to 127.0.1.1, so a name may be unreachable for other hosts.
@@ -82,7 +83,7 @@ void log_listening(spdlog::logger& log, const char* callers, const endpoint& wan
              wanted.host, bound.host, callers, key, to_string(bound));
 }
 
-/// Waits until the loop has run `work`.
+/// Waits until the loop has run `work`, and passes its exception on.
 void run_in_loop(caf::actor_system& system, std::function<void()> work) {
   auto task = std::make_shared<std::packaged_task<void()>>(std::move(work));
   auto done = task->get_future();
@@ -286,16 +287,14 @@ std::optional<endpoint> hosted_node::clients_at(const std::string& key) const {
 
 // -- starting -------------------------------------------------------------------
 
-caf::error hosted_node::start(std::function<void(const initial_cluster&)> on_found) {
+void hosted_node::start(std::function<void(const initial_cluster&)> on_found) {
   auto& start = environment_->start;
   loop_scheduler::of(options_.system).on_warning([log = options_.log](const std::string& what) { log->warn("{}", what); });
-  if (auto problem = claim())
-    return problem;
+  claim();
   loop_scheduler::of(options_.system).warn_of_freezes(start.config()->times().min_timeout);
-  if (auto problem = start.open(environment_->files(), random_node_id, environment_->random()))
-    return problem;
+  throw_if(start.open(environment_->files(), random_node_id, environment_->random()));
   if (is_waiting() && !options_.connects)
-    return invalid_input(start.defect().value_or(start.path().string() + ": was wiped"));
+    throw bad_input(start.defect().value_or(start.path().string() + ": was wiped"));
   if (options_.calls) // Calls wait in the client until the node actor gives it a replica.
     add_role({embedded_client_name, options_.calls->attach(environment_, *start.config(), start.next_id())});
   if (!is_waiting())
@@ -303,35 +302,31 @@ caf::error hosted_node::start(std::function<void(const initial_cluster&)> on_fou
   actor_ = spawn_waiting_node(
     {start.rule(), transport(), environment_, options_.service, std::move(on_found), start.reread(environment_->files())});
   options_.on_spawned(actor_);
-  return caf::none;
 }
 
 bool hosted_node::is_waiting() const {
   return environment_->start.must_wait();
 }
 
-caf::error hosted_node::enter(const initial_cluster& found) {
+void hosted_node::enter(const initial_cluster& found) {
   peer_listener_->close();
   auto entered = environment_->start;
   if (auto defect = entered.defect())
     log().warn("{}; a majority serves, so this node moves its data into the directory {}, and joins with a new id", *defect,
                data_directory::previous_directory);
-  if (auto problem = entered.enter(environment_->files(), found))
-    return problem;
+  throw_if(entered.enter(environment_->files(), found));
   run_in_loop(options_.system, [&] { environment_->start = std::move(entered); }); // The client already uses the environment.
-  auto problem = start_roles();
-  if (!problem)
-    problem = publish();
-  return problem ? problem : finish_start();
+  start_roles();
+  publish();
+  finish_start();
 }
 
-caf::error hosted_node::start_roles() {
+void hosted_node::start_roles() {
   auto& start = environment_->start;
   auto& loop = loop_scheduler::of(options_.system);
   if (auto limit = environment_->memory.lowest()) // The kernel may kill the process while it loads its snapshot.
     log().info("the host and the cgroup allow this process {} MiB of memory", *limit >> 20);
-  if (auto problem = start.start_roles(options_.known, environment_, *environment_->make_state_machine(), *this))
-    return problem;
+  throw_if(start.start_roles(options_.known, environment_, *environment_->make_state_machine(), *this));
   log().info("started Synod {}: node={} id={} cluster={} incarnation={} roles={} data-dir={}", release_version, self().name,
              self().id, start.config()->name, start.directory().incarnation(), fmt::join(self().roles, ","),
              start.path().string());
@@ -342,22 +337,17 @@ caf::error hosted_node::start_roles() {
   for (auto& warning : start.warnings())
     log().warn("{}", warning);
   spawn_node();
-  return caf::none;
 }
 
-caf::error hosted_node::claim() {
-  if (auto problem = environment_->start.load(environment_->files()))
-    return problem;
-  if (auto problem = environment_->lock->acquire(environment_->start.path()))
-    return problem;
+void hosted_node::claim() {
+  throw_if(environment_->start.load(environment_->files()));
+  throw_if(environment_->lock->acquire(environment_->start.path()));
   // Check the ports before changing the directory, because another process may still be running as this node.
-  if (auto problem = check_ports(self()))
-    return problem;
+  check_ports(self());
   if (environment_->start.config()->group)
     make_parent_private(environment_->start.path(), *options_.log);
   make_private(environment_->start.path(), self().roles, *options_.log);
   options_.open_http();
-  return caf::none;
 }
 
 remote_actors hosted_node::start_actor_directory() {
@@ -450,9 +440,9 @@ void hosted_node::spawn_node() {
   options_.on_spawned(actor_);
 }
 
-caf::error hosted_node::publish() {
+void hosted_node::publish() {
   if (self().address.port == 0) // synod-dev without a cluster file has no peer ports.
-    return caf::none;
+    return;
   link_handshake::options own{options_.secrets.keys(), self().name, to_string(options_.system.node())};
   auto on_accepted = [this, actor = caf::actor_cast<caf::strong_actor_ptr>(actor_)](peer_connection with,
                                                                                     const listener::arrival& proved) {
@@ -467,46 +457,38 @@ caf::error hosted_node::publish() {
                       .max_pending = listener::max_pending_for(options_.open_files),
                       .config = environment_->start.config()});
   if (auto problem = peer_listener_->open(peer_address_of(self())))
-    return cannot_listen_for_nodes(self(), problem);
+    throw_if(cannot_listen_for_nodes(self(), problem));
   log_listening(log(), "nodes", self().node_port(), peer_listener_->bound(), "listen");
-  return caf::none;
 }
 
-caf::error hosted_node::finish_start() {
+void hosted_node::finish_start() {
   if (is_waiting())
-    return caf::none;
+    return;
   caf::error loaded;
   if (caf::scoped_actor asker{options_.system}; find_role(roles_, "replica"))
     asker->request(find_role(roles_, "replica"), caf::infinite, loaded_atom_v)
       .receive([](caf::ok_atom) {}, [&](const caf::error& why) { loaded = why; });
-  return environment_->start.finish(environment_->files(), loaded);
+  throw_if(environment_->start.finish(environment_->files(), loaded));
 }
 
 // -- other nodes of the process -------------------------------------------------
 
 /// The node actor reads the identities, so they are changed in the loop. The write blocks only the caller.
-caf::error hosted_node::check_identity_of(const hosted_node& other) {
+void hosted_node::check_identity_of(const hosted_node& other) {
   if (!is_remembered(other.self()))
-    return caf::none;
+    return;
   auto& known = environment_->start.known();
-  caf::error problem;
   std::function<caf::error()> store;
   uint64_t revision = 0;
   run_in_loop(options_.system, [&] {
-    auto& history = other.environment_->start.known().own;
-    if (known.is_older_copy(other.self().id, history)) {
-      problem = invalid_input(older_copy_error(other.self().name));
-    } else {
-      store = environment_->start.accept_peer(other.environment_->start, environment_->files());
-      revision = known.revision();
-    }
+    if (known.is_older_copy(other.self().id, other.environment_->start.known().own))
+      throw bad_input(older_copy_error(other.self().name));
+    store = environment_->start.accept_peer(other.environment_->start, environment_->files());
+    revision = known.revision();
   });
-  if (problem)
-    return problem;
   if (auto failure = store())
-    return runtime_failure(text_of(failure));
+    throw host_failure(text_of(failure));
   run_in_loop(options_.system, [&] { environment_->start.note_stored(revision); });
-  return caf::none;
 }
 
 void hosted_node::update_peer(const hosted_node& other) {

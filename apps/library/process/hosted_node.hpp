@@ -17,7 +17,8 @@
 namespace synod {
 
 /// Owns the data directory, the roles, the node actor and the ports of a node, from `start` to `stop`. A node that starts again
-/// is a new object. All functions may block, so they must not run in the loop. They are not thread-safe.
+/// is a new object. All functions may block, so they must not run in the loop. They are not thread-safe. The
+/// steps of the start throw `start_error`.
 class hosted_node : startup::launcher {
 public:
   /// The referenced objects must outlive the node's actors.
@@ -40,18 +41,18 @@ public:
 
   /// Opens the data directory, and starts the roles and the node actor. If the node must wait for its cluster, `on_found` is
   /// later called in the loop instead. After an error, only `stop` may be called.
-  caf::error start(std::function<void(const initial_cluster&)> on_found);
+  void start(std::function<void(const initial_cluster&)> on_found);
   bool is_waiting() const;
   /// Ends the wait: stores the cluster, and starts and publishes the roles.
-  caf::error enter(const initial_cluster& found);
+  void enter(const initial_cluster& found);
   /// Lets other nodes, and synod-ctl, connect.
-  caf::error publish();
+  void publish();
   /// Waits until the replica has loaded its state. Call it after `publish`, so that the other roles take part meanwhile.
-  caf::error finish_start();
+  void finish_start();
 
   /// Checks and stores the identity of a node of the same process, as the hello does between processes. Fails if its data
   /// directory is an older copy.
-  caf::error check_identity_of(const hosted_node& other);
+  void check_identity_of(const hosted_node& other);
   /// Notifies the roles that a node of the same process has started or stopped.
   void update_peer(const hosted_node& other);
 
@@ -78,8 +79,8 @@ public:
 private:
   class local_environment;
 
-  caf::error claim();
-  caf::error start_roles();
+  void claim();
+  void start_roles();
   link_table::transport transport() const;
   bool has_links() const override { return options_.connects; }
   remote_actors start_actor_directory() override;

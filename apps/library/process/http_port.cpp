@@ -1,8 +1,8 @@
 #include "synod/apps/library/process/http_port.hpp"
 
 #include "synod/actors/http/monitor_actor.hpp"
-#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/socket_server.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <spdlog/spdlog.h>
 
@@ -27,14 +27,14 @@ uint64_t descriptors_of_http_port(uint64_t open_files) {
   return of_listener + limits.connections + socket_server::max_arriving_for(limits.open_files);
 }
 
-caf::expected<http_port> open_http_port(caf::actor_system& system, const cluster& config, const credentials& secrets,
-                                        http_port_options options) {
+http_port open_http_port(caf::actor_system& system, const cluster& config, const credentials& secrets,
+                         http_port_options options) {
   http_limits limits{options.open_files};
   auto clients = socket_server::make(
     system, options.log, [&secrets] { return secrets.http_tls(); }, limits.open_files, limits.logins,
     socket_server::port_kind::http);
   if (auto problem = clients->listen(options.where.host, options.where.port))
-    return with_context("HTTP port", problem);
+    throw_if(with_context("HTTP port", problem));
   auto accepts_passwords = config.http_tls || config.allow_plain_traffic;
   auto trusted = is_loopback(clients->bound().host) ? http::trusted_clients::loopback : http::trusted_clients::none;
   if (options.waives_login) {

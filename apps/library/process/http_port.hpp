@@ -24,9 +24,8 @@ struct http_port {
   std::vector<std::string> nodes;
 };
 
-/// Returns the listening port, or an error if its address cannot be used. `secrets` must outlive the actor.
-caf::expected<http_port> open_http_port(caf::actor_system& system, const cluster& config, const credentials& secrets,
-                                        http_port_options options);
+/// Returns the listening port. Throws `start_error` if its address cannot be used. `secrets` must outlive the actor.
+http_port open_http_port(caf::actor_system& system, const cluster& config, const credentials& secrets, http_port_options options);
 
 /// Returns how many descriptors a port uses at most, if its node may have `open_files`.
 uint64_t descriptors_of_http_port(uint64_t open_files);

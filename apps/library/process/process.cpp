@@ -65,15 +65,15 @@ void process::start(const std::function<std::filesystem::path(const std::string&
         continue;
       load_credentials(described.name);
       directories_[described.name] = directory_of(described.name);
-      throw_if(nodes_.emplace_back(make_node(described.name))->start([this](auto& found) { end_wait(found); }));
+      nodes_.emplace_back(make_node(described.name))->start([this](auto& found) { end_wait(found); });
     }
     for (auto& node : nodes_)
       announce_to_http(*node);
     introduce([](auto&) { return true; });
     for (auto& node : nodes_)
-      throw_if(node->publish());
+      node->publish();
     for (auto& node : nodes_)
-      throw_if(node->finish_start());
+      node->finish_start();
     is_running_ = true;
     if (nodes_.front()->is_waiting())
       starter_ = std::thread{[this] { enter_cluster(); }};
@@ -168,8 +168,8 @@ endpoint process::open_http(const endpoint& where, const std::vector<std::string
   auto fatal = [this, log](const std::string& why) { fail(*log, why, exit_status::failed); };
   if (!web_ui && program_.known.web_ui())
     web_ui = program_.known.web_ui()->for_one_node(config_);
-  auto port = value_or_throw(
-    open_http_port(*system_, *config_, *credentials_, {where, nodes, open_files_of_node(), log, fatal, web_ui, waives_login}));
+  auto port =
+    open_http_port(*system_, *config_, *credentials_, {where, nodes, open_files_of_node(), log, fatal, web_ui, waives_login});
   log->info("listening for health checks and metrics: address={}", to_string(port.bound));
   if (is_loopback(port.bound.host) && !is_loopback(where.host))
     log->warn("the name {0} resolves to a loopback address on this host (see /etc/hosts), so other hosts cannot connect; use the "
@@ -220,7 +220,7 @@ void process::enter_cluster() {
   std::lock_guard guard{nodes_mutex_};
   auto& node = *nodes_.front();
   try {
-    throw_if(node.enter(*found));
+    node.enter(*found);
   } catch (const start_error& why) {
     fail(node.log(), why.what(), why.is_bad_input() ? exit_status::bad_arguments : exit_status::failed);
   } catch (...) { // From the user's state machine, or for lack of threads.
@@ -242,7 +242,7 @@ void process::introduce(const std::function<bool(const hosted_node&)>& is_new) {
       if (to != of && to->actor() && of->actor() && (is_new(*to) || is_new(*of)))
         pairs.emplace_back(to.get(), of.get());
   for (auto [to, of] : pairs)
-    throw_if(to->check_identity_of(*of));
+    to->check_identity_of(*of);
   for (auto [to, of] : pairs)
     to->update_peer(*of);
 }
@@ -305,10 +305,10 @@ void process::set_running(const std::string& name, bool runs) {
   }
   try {
     node = make_node(name);
-    throw_if(node->start({}));
+    node->start({});
     introduce([&](auto& other) { return &other == node.get(); });
-    throw_if(node->publish());
-    throw_if(node->finish_start());
+    node->publish();
+    node->finish_start();
     announce_to_http(*node);
   } catch (const std::runtime_error& why) { // Also if there are no threads for the disk.
     node->log().error("cannot start: {}", why.what());

@@ -6,9 +6,9 @@
 #include "synod/actors/node/storage/stored_commands.hpp"
 #include "synod/actors/node/storage/volume_entries.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
-#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/machine/self_raising.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -20,8 +20,8 @@ namespace fs = std::filesystem;
 
 namespace {
 
-caf::error cannot_restore(const fs::path& path, const std::string& what) {
-  return caf::make_error(caf::sec::invalid_argument, path.string() + ": " + what);
+start_error cannot_restore(const fs::path& path, const std::string& what) {
+  return bad_input(path.string() + ": " + what);
 }
 
 /// Stands in for a user's state machine that synod-ctl does not know, or that would need a directory.
@@ -72,94 +72,79 @@ bool is_written_by_restore(const std::string& name) {
 /// Returns those of `names` that a restore may delete, because they hold no data of a cluster that has run. These are the
 /// identity of a node that has only waited, or the files of an interrupted restore. The marker alone does not suffice, because
 /// it outlasts a kill at the very end, after which a node may have used the directory.
-caf::expected<std::vector<std::string>> leftovers(disk& files, const fs::path& directory, std::vector<std::string> names) {
+std::vector<std::string> leftovers(disk& files, const fs::path& directory, std::vector<std::string> names) try {
   const std::vector<std::string> nothing;
   if (std::ranges::contains(names, data_directory::identity_file)) {
-    auto identity = read_message<schema::Identity>(files, directory / data_directory::identity_file);
-    if (!identity)
-      return identity.error();
-    return (*identity)->getClusterId() == 0 ? std::vector<std::string>{data_directory::identity_file} : nothing;
+    auto identity = value_or_throw(read_message<schema::Identity>(files, directory / data_directory::identity_file));
+    return identity->getClusterId() == 0 ? std::vector<std::string>{data_directory::identity_file} : nothing;
   }
   if (!std::ranges::contains(names, marker_file))
     return nothing;
   if (std::ranges::contains(names, data_directory::incarnation_file)) {
-    auto starts = read_message<schema::Incarnation>(files, directory / data_directory::incarnation_file);
-    if (!starts)
-      return starts.error();
-    if ((*starts)->getNumber() > 0)
+    auto starts = value_or_throw(read_message<schema::Incarnation>(files, directory / data_directory::incarnation_file));
+    if (starts->getNumber() > 0)
       return nothing;
   }
   std::erase_if(
     names, [](auto& name) { return !is_written_by_restore(name) || name == marker_file || name == restore_scratch_directory; });
   return names;
+} catch (const start_error& why) {
+  throw start_error{directory.string() + ": may have data, and restore never overwrites data: " + why.what(), why.is_bad_input()};
 }
 
-/// Returns the `leftovers`, or an error if the directory has anything else that matters.
-caf::expected<std::vector<std::string>> check_empty(disk& files, const fs::path& directory) {
-  auto names = files.list(directory);
-  if (!names)
-    return names.error();
-  auto removable = leftovers(files, directory, *names);
-  if (!removable)
-    return with_context(directory.string() + ": may have data, and restore never overwrites data", removable.error());
+/// Returns the `leftovers`. Throws if the directory has anything else that matters.
+std::vector<std::string> check_empty(disk& files, const fs::path& directory) {
+  auto names = value_or_throw(files.list(directory));
+  auto removable = leftovers(files, directory, names);
   // A node that was killed in its first start leaves this file.
   auto unfinished_identity = std::string{data_directory::identity_file} + unfinished_suffix;
-  for (auto& name : *names)
-    if (!std::ranges::contains(*removable, name) && !is_volume_entry(name) && name != marker_file
+  for (auto& name : names)
+    if (!std::ranges::contains(removable, name) && !is_volume_entry(name) && name != marker_file
         && name != restore_scratch_directory && name != unfinished_identity)
-      return cannot_restore(directory,
-                            "is not empty (found '" + name
-                              + "'): restore never overwrites data; choose another directory, or rename this one and keep it");
+      throw cannot_restore(directory,
+                           "is not empty (found '" + name
+                             + "'): restore never overwrites data; choose another directory, or rename this one and keep it");
   return removable;
 }
 
-caf::error write_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
-                           const initial_state& from, const std::vector<std::string>& removable) {
+void write_directory(const restore_tools& tools, const fs::path& directory, const cluster& config, const initial_state& from,
+                     const std::vector<std::string>& removable) {
   auto& files = tools.files;
   auto& self = config.bootstrap_node();
   for (auto& name : removable)
-    if (auto failure = files.remove(directory / name))
-      return failure;
-  if (auto marker = files.create(directory / marker_file); !marker)
-    return marker.error();
+    throw_if(files.remove(directory / name));
+  value_or_throw(files.create(directory / marker_file));
   // With the identity of a waiting node, an interrupted restore would look like an empty directory.
-  if (auto failure = files.sync_directory(directory))
-    return failure;
+  throw_if(files.sync_directory(directory));
   auto end = from.slot_out;
-  auto decided = from.decided;
-  if (decided)
+  std::function<caf::error(const restore_context::append&)> decided;
+  if (from.decided)
     decided = [&](const restore_context::append& append) {
-      return from.decided([&](auto& pvalue) { return end = pvalue->getSlot() + 1, append(pvalue); });
+      from.decided([&](auto& pvalue) { return end = pvalue->getSlot() + 1, append(pvalue); });
+      return caf::error{};
     };
   for (auto& name : self.roles)
     if (auto* role = tools.known.role(name); role && role->restore) // Roles without this hook start empty.
-      if (auto failure = role->restore({files, directory, config, self.name, from.snapshot, from.slot_out, tools.random,
-                                        tools.progress_of, decided, from.min_version}))
-        return failure;
+      throw_if(role->restore({files, directory, config, self.name, from.snapshot, from.slot_out, tools.random, tools.progress_of,
+                              decided, from.min_version}));
   // The old replicas may have acknowledged all of this log, and the new one needs no other replica's abstention for a failure.
-  if (auto failure = frontier_files::create(files, directory, self.id, operation_id{end}))
-    return failure;
-  if (auto failure =
-        end > from.slot_out && !from.model.empty() ? copy_stored_commands(files, from.model, directory) : caf::error{})
-    return failure;
+  throw_if(frontier_files::create(files, directory, self.id, operation_id{end}));
+  if (end > from.slot_out && !from.model.empty())
+    throw_if(copy_stored_commands(files, from.model, directory));
   membership members;
   members.begin(config.members(), self.id);
   members.mark_restored();
-  if (auto failure = members.remember(files, directory, config.id)())
-    return failure;
-  if (auto failure = data_directory{directory, config.name, self.name}.enter(files, config, self.id))
-    return failure;
-  auto failure = files.remove(directory / marker_file);
-  return failure ? failure : files.sync_directory(directory);
+  throw_if(members.remember(files, directory, config.id)());
+  throw_if(data_directory{directory, config.name, self.name}.enter(files, config, self.id));
+  throw_if(files.remove(directory / marker_file));
+  throw_if(files.sync_directory(directory));
 }
 
 } // namespace
 
-caf::error check_target(disk& files, const fs::path& directory) {
-  if (!files.list(directory)) // `restore_data_directory` creates the directory, and checks it again.
-    return caf::none;
-  auto removable = check_empty(files, directory);
-  return removable ? caf::error{} : removable.error();
+void check_target(disk& files, const fs::path& directory) {
+  if (files.list(directory)) // Otherwise `restore_data_directory` creates the directory, and checks it again.
+    check_empty(files, directory);
 }
 
 replicated_state state_before_restore(const restore_tools& tools, const cluster& config) {
@@ -172,13 +157,10 @@ replicated_state state_before_restore(const restore_tools& tools, const cluster&
           static_cast<uint64_t>(options.number("window"))};
 }
 
-caf::expected<replicated_state> read_state(const restore_tools& tools, const fs::path& snapshot, const cluster& config,
-                                           uint64_t cluster_id) {
+replicated_state read_state(const restore_tools& tools, const fs::path& snapshot, const cluster& config, uint64_t cluster_id) {
   auto state = state_before_restore(tools, config);
-  auto read = restore_snapshot(tools.files, snapshot, {{}, config.state_machine, cluster_id}, state,
-                               tools.progress_of("reading " + snapshot.string()));
-  if (!read)
-    return read.error();
+  value_or_throw(restore_snapshot(tools.files, snapshot, {{}, config.state_machine, cluster_id}, state,
+                                  tools.progress_of("reading " + snapshot.string())));
   return state;
 }
 
@@ -190,46 +172,38 @@ cluster restored_cluster(const restore_tools& tools, const cluster& file) {
   return config;
 }
 
-caf::error restore_data_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
-                                  const initial_state& from) {
-  auto failure = tools.files.make_directory(directory);
-  if (!failure)
-    failure = tools.lock(directory);
-  if (failure)
-    return failure;
+void restore_data_directory(const restore_tools& tools, const fs::path& directory, const cluster& config,
+                            const initial_state& from) {
+  throw_if(tools.files.make_directory(directory));
+  throw_if(tools.lock(directory));
   auto removable = check_empty(tools.files, directory);
-  if (!removable)
-    return removable.error();
-  failure = write_directory(tools, directory, config, from, *removable);
-  return failure ? runtime_failure(text_of(failure) + " (the restore is incomplete: repeat it)") : failure;
+  try {
+    write_directory(tools, directory, config, from, removable);
+  } catch (const start_error& why) {
+    throw host_failure(std::string{why.what()} + " (the restore is incomplete: repeat it)");
+  }
 }
 
-caf::expected<restored_backup> restore_from_backup(const restore_tools& tools, const cluster& file, const fs::path& backup,
-                                                   const fs::path& directory) {
-  auto described = describe_snapshot(tools.files, backup);
-  if (!described)
-    return described.error();
+restored_backup restore_from_backup(const restore_tools& tools, const cluster& file, const fs::path& backup,
+                                    const fs::path& directory) {
+  auto described = value_or_throw(describe_snapshot(tools.files, backup));
   auto config = restored_cluster(tools, file);
-  if (auto problem = check_target(tools.files, directory))
-    return problem;
-  if (described->origin.machine != config.state_machine)
-    return cannot_restore(backup, fmt::format("was written by state machine '{}', but the cluster file says '{}'",
-                                              described->origin.machine, config.state_machine));
-  auto held = hash_slot_range::of_cluster(described->origin.cluster), needed = hash_slot_range::of_cluster(config.name);
+  check_target(tools.files, directory);
+  if (described.origin.machine != config.state_machine)
+    throw cannot_restore(backup, fmt::format("was written by state machine '{}', but the cluster file says '{}'",
+                                             described.origin.machine, config.state_machine));
+  auto held = hash_slot_range::of_cluster(described.origin.cluster), needed = hash_slot_range::of_cluster(config.name);
   if (!held.contains(needed))
-    return cannot_restore(
+    throw cannot_restore(
       backup, fmt::format("is a backup of the group '{}', which has the hash slots {} to {}, but '{}' needs {} "
                           "to {}: keys would be missing; use a backup that contains them",
-                          described->origin.cluster, held.first, held.end - 1, config.name, needed.first, needed.end - 1));
+                          described.origin.cluster, held.first, held.end - 1, config.name, needed.first, needed.end - 1));
   auto state = read_state(tools, backup, config);
-  if (!state)
-    return state.error();
-  restored_backup restored{*described, state->version, state->version, {}};
-  if (state->version.is_set() && !config.options_of("replica").flag("hold-version"))
-    raise_version(restored, state->machine);
-  if (auto failure = restore_data_directory(
-        tools, directory, config, {.snapshot = backup, .slot_out = described->info.slot_out, .min_version = restored.version}))
-    return failure;
+  restored_backup restored{described, state.version, state.version, {}};
+  if (state.version.is_set() && !config.options_of("replica").flag("hold-version"))
+    raise_version(restored, state.machine);
+  restore_data_directory(tools, directory, config,
+                         {.snapshot = backup, .slot_out = described.info.slot_out, .min_version = restored.version});
   return restored;
 }
 

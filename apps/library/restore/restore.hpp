@@ -25,7 +25,7 @@ struct restore_tools {
 /// The directory for temporary files in the new data directory. A node ignores it, like any unfinished file.
 inline constexpr const char* restore_scratch_directory = "restore.new";
 
-// All functions below that use the disk block.
+// All functions below that use the disk block, and throw `start_error`.
 
 struct restored_backup : snapshot_description {
   cluster_version old_version;      ///< of the backup
@@ -36,29 +36,29 @@ struct restored_backup : snapshot_description {
 /// Creates the data directory of a new cluster that starts with this backup (see `restored_cluster`). Refuses the backup of a
 /// group whose hash slots do not contain those of `file`. A backup has no log, so the cluster gets the `automatic_version`,
 /// unless `file` holds the version.
-caf::expected<restored_backup> restore_from_backup(const restore_tools& tools, const cluster& file,
-                                                   const std::filesystem::path& backup, const std::filesystem::path& directory);
+restored_backup restore_from_backup(const restore_tools& tools, const cluster& file, const std::filesystem::path& backup,
+                                    const std::filesystem::path& directory);
 
 /// Returns a cluster with new ids, whose only member is the bootstrap node of `file`. That node must have the three Paxos roles.
 cluster restored_cluster(const restore_tools& tools, const cluster& file);
 
-/// Returns an error if the directory exists and has data. It may contain the entries of an empty volume, the files of an
+/// Throws if the directory exists and has data. It may contain the entries of an empty volume, the files of an
 /// interrupted restore, or the identity of a node that has never found a cluster.
-caf::error check_target(disk& files, const std::filesystem::path& directory);
+void check_target(disk& files, const std::filesystem::path& directory);
 
 /// Returns the state before slot 1. If the registry lacks the state machine, or that lives on disk, the state's machine discards
 /// what it restores.
 replicated_state state_before_restore(const restore_tools& tools, const cluster& config);
-/// Reads a whole snapshot into such a state. Returns an error if the snapshot is unusable, or has another `cluster_id`. The id 0
+/// Reads a whole snapshot into such a state. Throws if the snapshot is unusable, or has another `cluster_id`. The id 0
 /// matches any cluster.
-caf::expected<replicated_state> read_state(const restore_tools& tools, const std::filesystem::path& snapshot,
-                                           const cluster& config, uint64_t cluster_id = 0);
+replicated_state read_state(const restore_tools& tools, const std::filesystem::path& snapshot, const cluster& config,
+                            uint64_t cluster_id = 0);
 
 /// The state with which a new cluster starts. See restore_context.
 struct initial_state {
   std::filesystem::path snapshot;
   slot_number slot_out = 1;
-  std::function<caf::error(const restore_context::append&)> decided = {};
+  std::function<void(const restore_context::append&)> decided = {};
   /// A data directory of the old cluster, or empty. The new node refuses a program that could not perform that directory's log.
   std::filesystem::path model = {};
   cluster_version min_version = {}; ///< only without `decided`, whose writes must have their earlier results
@@ -67,7 +67,7 @@ struct initial_state {
 /// Creates the data directory of a node that has never started; its roles store their initial state (`role_definition::restore`).
 /// `config` comes from `restored_cluster`. The directory must be empty and unused. After an error or a crash it is not a data
 /// directory, and the restore can be repeated.
-caf::error restore_data_directory(const restore_tools& tools, const std::filesystem::path& directory, const cluster& config,
-                                  const initial_state& from);
+void restore_data_directory(const restore_tools& tools, const std::filesystem::path& directory, const cluster& config,
+                            const initial_state& from);
 
 } // namespace synod

@@ -1,5 +1,6 @@
 #include "synod/apps/library/restore/restored_log.hpp"
 
+#include "synod/apps/library/start_errors.hpp"
 #include "synod/messages/batch.hpp"
 #include "synod/messages/operations.hpp"
 
@@ -25,12 +26,11 @@ public:
     }
   }
 
-  caf::error add(const surviving_slot& slot) {
+  void add(const surviving_slot& slot) {
     while (slot_ < slot.number) {
       builder<schema::Pvalue> lost;
       begin(*lost, options_.node).setLost(true);
-      if (auto failure = append_(lost.finish()))
-        return failure;
+      throw_if(append_(lost.finish()));
     }
     auto has_requests = [](auto& value) { return value->getValue().getRequests().size() > 0; };
     auto model = std::find_if(slot.values.begin(), slot.values.end(), has_requests);
@@ -41,14 +41,12 @@ public:
     if (options_.failures.fails_as_whole(slot))
       return write_slot(last_model_, take(found, UINT64_MAX, SIZE_MAX), true);
     waiting_.merge(found);
-    return write_slot(last_model_, take(waiting_, (slot.number + 1) * max_requests, request_limit_bytes), false);
+    write_slot(last_model_, take(waiting_, (slot.number + 1) * max_requests, request_limit_bytes), false);
   }
 
-  caf::error finish() {
+  void finish() {
     while (!waiting_.empty())
-      if (auto failure = write_slot(last_model_, take(waiting_, UINT64_MAX, request_limit_bytes), false))
-        return failure;
-    return caf::none;
+      write_slot(last_model_, take(waiting_, UINT64_MAX, request_limit_bytes), false);
   }
 
 private:
@@ -112,7 +110,7 @@ private:
     return to.initValue();
   }
 
-  caf::error write_slot(const message<schema::Pvalue>& model, const std::vector<operation_writer>& requests, bool is_failed) {
+  void write_slot(const message<schema::Pvalue>& model, const std::vector<operation_writer>& requests, bool is_failed) {
     auto bytes = request_overhead_bytes;
     for (auto& operations : requests)
       bytes += operations.size_bytes() + request_overhead_bytes;
@@ -131,7 +129,7 @@ private:
       requests[i].write(commands.initOperations());
       commands.getOperations().setLost(schema::Operations::Lost::SESSION);
     }
-    return append_(pvalue.finish());
+    throw_if(append_(pvalue.finish()));
   }
 
   std::span<const surviving_commands::piece> pieces_;
@@ -148,12 +146,11 @@ private:
 
 } // namespace
 
-caf::error write_restored_log(const surviving_slots& slots, std::span<const surviving_commands::piece> pieces,
-                              const restored_log_options& options, const restore_context::append& append,
-                              const progress& writing) {
+void write_restored_log(const surviving_slots& slots, std::span<const surviving_commands::piece> pieces,
+                        const restored_log_options& options, const restore_context::append& append, const progress& writing) {
   log_builder log{pieces, options, append};
-  auto failure = slots.for_each([&](auto& slot) { return log.add(slot); }, writing);
-  return failure ? failure : log.finish();
+  slots.for_each([&](auto& slot) { log.add(slot); }, writing);
+  log.finish();
 }
 
 } // namespace synod

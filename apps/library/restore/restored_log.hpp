@@ -16,9 +16,9 @@ struct restored_log_options {
 
 /// Passes the pvalues of the new log to `append`, one per slot, in order. A slot keeps its number and its time, or is marked as
 /// lost. Its only requests are the selected commands. They all belong to one session that every request opens if necessary, so
-/// replicas perform each of them. Commands that do not fit into their slot move to the next one. Blocks.
-caf::error write_restored_log(const surviving_slots& slots, std::span<const surviving_commands::piece> pieces,
-                              const restored_log_options& options, const restore_context::append& append,
-                              const progress& writing);
+/// replicas perform each of them. Commands that do not fit into their slot move to the next one. Blocks, and throws
+/// `start_error`.
+void write_restored_log(const surviving_slots& slots, std::span<const surviving_commands::piece> pieces,
+                        const restored_log_options& options, const restore_context::append& append, const progress& writing);
 
 } // namespace synod

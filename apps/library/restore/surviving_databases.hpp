@@ -8,7 +8,7 @@ namespace synod {
 
 /// Turns a surviving `state_directory` into a snapshot file. Opening a database changes its files, so this class opens a copy.
 /// The copy and the file lie in a temporary directory of the new data directory, which the destructor removes. All functions
-/// block.
+/// block, and throw `start_error`.
 ///
 /// Bounds on disk: one copy and one snapshot.
 class surviving_databases {
@@ -21,12 +21,12 @@ public:
   /// Returns whether the program has the state machine, or another reader for the node's database.
   bool can_open(const surviving_node& node) const;
   /// Returns the slot_out of the node's last commit.
-  caf::expected<slot_number> slot_out(const surviving_node& node);
+  slot_number slot_out(const surviving_node& node);
   /// Writes a snapshot of that commit, and returns its path.
-  caf::expected<std::filesystem::path> export_snapshot(const surviving_node& node);
+  std::filesystem::path export_snapshot(const surviving_node& node);
 
 private:
-  caf::expected<replicated_state> open_copy(const surviving_node& node);
+  replicated_state open_copy(const surviving_node& node);
   std::unique_ptr<state_machine> reader_for(const surviving_node& node) const;
 
   const restore_tools& tools_;
@@ -37,8 +37,7 @@ private:
 };
 
 /// Adds a snapshot of its database to the data directory of a stopped node, and returns the path. Any synod-ctl can then restore
-/// from that directory. The node's next start deletes the snapshot. Blocks.
-caf::expected<std::filesystem::path> export_database(const restore_tools& tools, const cluster& file,
-                                                     const std::filesystem::path& directory);
+/// from that directory. The node's next start deletes the snapshot. Blocks, and throws `start_error`.
+std::filesystem::path export_database(const restore_tools& tools, const cluster& file, const std::filesystem::path& directory);
 
 } // namespace synod

@@ -3,8 +3,8 @@
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/node/storage/volume_entries.hpp"
-#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -68,14 +68,13 @@ caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesy
   return node;
 }
 
-caf::expected<std::vector<std::string>> check_one_cluster(std::span<const surviving_node> nodes) {
+std::vector<std::string> check_one_cluster(std::span<const surviving_node> nodes) {
   std::vector<std::string> warnings;
   for (auto& node : nodes) {
     for (auto& other : nodes.first(static_cast<size_t>(&node - nodes.data())))
       if (auto reason = check_pair(node, other))
-        return invalid_input(
-          fmt::format("{}: belongs to a different cluster than {}: {}; name the directories of only one cluster",
-                      node.directory.string(), other.directory.string(), *reason));
+        throw bad_input(fmt::format("{}: belongs to a different cluster than {}: {}; name the directories of only one cluster",
+                                    node.directory.string(), other.directory.string(), *reason));
     warnings.insert(warnings.end(), node.unreadable.begin(), node.unreadable.end());
     if (is_removed(node.id, nodes))
       warnings.push_back(fmt::format("{}: node '{}' had left the cluster, so this directory lacks the later writes",

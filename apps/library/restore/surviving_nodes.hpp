@@ -28,8 +28,8 @@ struct surviving_node {
 /// Returns an error if the directory is not a data directory, or has other shared settings than `file`. Blocks.
 caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesystem::path& directory, const cluster& file);
 
-/// Returns an error if two of the nodes would refuse each other as members of different clusters. Otherwise returns warnings
+/// Throws `start_error` if two of the nodes would refuse each other as members of different clusters. Otherwise returns warnings
 /// about nodes that were removed.
-caf::expected<std::vector<std::string>> check_one_cluster(std::span<const surviving_node> nodes);
+std::vector<std::string> check_one_cluster(std::span<const surviving_node> nodes);
 
 } // namespace synod

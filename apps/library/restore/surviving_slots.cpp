@@ -2,6 +2,7 @@
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/simulator_hooks.hpp"
+#include "synod/apps/library/start_errors.hpp"
 #include "synod/messages/batch.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -17,7 +18,7 @@ constexpr size_t max_read_bytes = 4u << 20;
 
 } // namespace
 
-caf::error surviving_slots::add(const source& from, const progress& reading) {
+void surviving_slots::add(const source& from, const progress& reading) {
   log_segments segments{{from.data_directory / "acceptor", from.cluster, from.node, log_segments::smallest_bytes, 0, true,
                          from.cluster_id, from.may_lack_cluster_id}};
   auto voter = names_.try_emplace(from.node, names_.size()).first->second;
@@ -35,19 +36,16 @@ caf::error surviving_slots::add(const source& from, const progress& reading) {
                              [&](auto& known) { return known.under == value.under && known.fingerprint == value.fingerprint; });
     (same == values.end() ? values.emplace_back(value) : *same).voters.set(voter % value.voters.size());
   };
-  auto log = scan_log(files_, segments, visit, reading, visit);
-  if (!log)
-    return log.error();
-  note_decided_below(log->last.state.first_kept);
-  for (auto& failure : log->missing)
+  auto log = value_or_throw(scan_log(files_, segments, visit, reading, visit));
+  note_decided_below(log.last.state.first_kept);
+  for (auto& failure : log.missing)
     note_damage(text_of(failure));
-  if (!log->torn.empty())
-    note_damage(log->torn + ": the last record is damaged, or its write was interrupted");
-  if (log->last.lost && (log->damage.empty() || log->damage.back().lost != log->last.lost))
-    log->damage.push_back({segments.directory().string() + ": an earlier start has found damage", log->last.lost});
-  doubts_.insert(doubts_.end(), log->damage.begin(), log->damage.end());
+  if (!log.torn.empty())
+    note_damage(log.torn + ": the last record is damaged, or its write was interrupted");
+  if (log.last.lost && (log.damage.empty() || log.damage.back().lost != log.last.lost))
+    log.damage.push_back({segments.directory().string() + ": an earlier start has found damage", log.last.lost});
+  doubts_.insert(doubts_.end(), log.damage.begin(), log.damage.end());
   logs_.push_back(std::move(segments));
-  return caf::none;
 }
 
 void surviving_slots::select(slot_number first, size_t quorum) {
@@ -132,8 +130,7 @@ std::vector<restore_gap> surviving_slots::gaps() const {
   return all;
 }
 
-caf::error surviving_slots::for_each(const std::function<caf::error(const surviving_slot&)>& visit,
-                                     const progress& reading) const {
+void surviving_slots::for_each(const std::function<void(const surviving_slot&)>& visit, const progress& reading) const {
   uint64_t done_bytes = 0, total_bytes = 0;
   for (auto& [slot, entry] : slots_)
     total_bytes += entry.values.front().where.bytes;
@@ -145,24 +142,18 @@ caf::error surviving_slots::for_each(const std::function<caf::error(const surviv
         bytes += value.where.bytes;
       }
     std::vector<std::vector<block_ptr>> records;
-    for (size_t log = 0; log < logs_.size(); ++log) {
-      auto read = logs_[log].read(files_, positions[log]);
-      if (!read)
-        return read.error();
-      records.push_back(std::move(*read));
-    }
+    for (size_t log = 0; log < logs_.size(); ++log)
+      records.push_back(value_or_throw(logs_[log].read(files_, positions[log])));
     for (std::vector<size_t> used(logs_.size()); next != end; ++next) {
       auto& [number, entry] = *next;
       surviving_slot slot{number, {}, entry.is_trusted, entry.is_overtaken};
       for (auto& value : entry.values)
         slot.values.emplace_back(std::move(records[value.log][used[value.log]++]));
-      if (auto failure = visit(slot))
-        return failure;
+      visit(slot);
       if (reading)
         reading(done_bytes += entry.values.front().where.bytes, total_bytes);
     }
   }
-  return caf::none;
 }
 
 } // namespace synod

@@ -42,8 +42,8 @@ public:
 
   explicit surviving_slots(disk& files) : files_{files} {}
 
-  /// Reads a whole log. Blocks.
-  caf::error add(const source& from, const progress& reading);
+  /// Reads a whole log. Blocks, and throws `start_error`.
+  void add(const source& from, const progress& reading);
   /// Records that a log cannot be read at all.
   void note_damage(std::string text) { damage_.push_back({restore_gap::kind::damage, std::move(text)}); }
   /// Records other evidence that all lower slots were decided.
@@ -62,8 +62,8 @@ public:
   /// Describes the damage that is no gap, because the snapshot or other logs have every value that it may have destroyed.
   const std::vector<std::string>& harmless_damage() const { return harmless_; }
 
-  /// Visits the slots that have a pvalue, in order. Stops at the first error. Blocks.
-  caf::error for_each(const std::function<caf::error(const surviving_slot&)>& visit, const progress& reading) const;
+  /// Visits the slots that have a pvalue, in order. Blocks, and throws `start_error`.
+  void for_each(const std::function<void(const surviving_slot&)>& visit, const progress& reading) const;
 
 private:
   struct accepted {

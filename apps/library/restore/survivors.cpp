@@ -5,11 +5,11 @@
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/replica/snapshots/state_directory.hpp"
 #include "synod/actors/role/descriptions/message_description.hpp"
-#include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/apps/library/restore/changed_results.hpp"
 #include "synod/apps/library/restore/restored_log.hpp"
 #include "synod/apps/library/restore/surviving_databases.hpp"
 #include "synod/apps/library/restore/surviving_nodes.hpp"
+#include "synod/apps/library/start_errors.hpp"
 #include "synod/messages/operations.hpp"
 #include "synod/messages/reserved_commands.hpp"
 
@@ -87,70 +87,60 @@ public:
       databases_{tools, file_, target},
       state_{state_before_restore(tools, file_)} {}
 
-  caf::error read() {
-    auto failure = read_nodes();
-    if (!failure)
-      failure = read_logs();
-    if (!failure)
-      failure = read_snapshot();
-    return failure ? failure : select_commands();
+  void read() {
+    read_nodes();
+    read_logs();
+    read_snapshot();
+    select_commands();
   }
 
   const survivor_report& report() const { return report_; }
 
-  caf::expected<cluster> create(const fs::path& directory) {
+  cluster create(const fs::path& directory) {
     auto& gaps = report_.gaps;
     if (!gaps.empty() && !options_.past_gaps)
-      return runtime_failure(
+      throw host_failure(
         fmt::format("stopped at a gap ({}): nothing was created; --past-gaps continues after gaps", gaps.front().text));
     if (report_.snapshot.empty() && slots_.size() == 0)
-      return runtime_failure("nothing to restore: there is neither a snapshot nor an accepted slot");
+      throw host_failure("nothing to restore: there is neither a snapshot nor an accepted slot");
     for (auto slot : options_.failed_slots)
       if (!slots_.has(slot))
-        return runtime_failure(fmt::format("--fail-slot: slot {} is not among the accepted ones", slot));
+        throw host_failure(fmt::format("--fail-slot: slot {} is not among the accepted ones", slot));
     // Skips a gap after the snapshot, which may be too large to fill.
     auto first = report_.snapshot.empty() ? 1 : slots_.first().value_or(report_.slot_out);
     if (auto lost = slots_.end() - first - slots_.size(); lost > max_lost_slots)
-      return runtime_failure(fmt::format("cannot restore: {} slots are lost, and the limit is {}", lost, max_lost_slots));
+      throw host_failure(fmt::format("cannot restore: {} slots are lost, and the limit is {}", lost, max_lost_slots));
     auto config = restored_cluster(tools_, file_);
     restored_log_options log{config.bootstrap_node().id, 0, first, failures_, state_.sessions};
     auto decided = [&](const restore_context::append& append) {
-      return write_restored_log(slots_, pieces_, log, append, tools_.progress_of("writing the accepted slots"));
+      write_restored_log(slots_, pieces_, log, append, tools_.progress_of("writing the accepted slots"));
     };
-    if (auto failure = restore_data_directory(tools_, directory, config, {snapshot_, first, decided, model_}))
-      return failure;
+    restore_data_directory(tools_, directory, config, {snapshot_, first, decided, model_});
     return config;
   }
 
 private:
-  caf::error read_nodes() {
+  void read_nodes() {
     for (auto& directory : options_.directories) {
-      if (auto failure = tools_.lock(directory))
-        return failure;
-      auto node = read_surviving_node(tools_.files, directory, file_);
-      if (!node)
-        return node.error();
+      throw_if(tools_.lock(directory));
       auto set_aside = directory / data_directory::previous_directory; // The last copy, if the healing was interrupted.
-      if (!nodes_.emplace_back(std::move(*node)).has_previous || std::ranges::contains(options_.directories, set_aside))
+      if (!nodes_.emplace_back(value_or_throw(read_surviving_node(tools_.files, directory, file_))).has_previous
+          || std::ranges::contains(options_.directories, set_aside))
         continue;
       if (auto old = read_surviving_node(tools_.files, set_aside, file_))
         nodes_.push_back(std::move(*old));
       else if (old.error() != caf::sec::invalid_argument)
         slots_.note_damage(text_of(old.error()));
     }
-    auto warnings = check_one_cluster(nodes_);
-    if (!warnings)
-      return warnings.error();
-    report_.warnings = std::move(*warnings);
+    report_.warnings = check_one_cluster(nodes_);
     for (auto& node : nodes_)
       if (auto problem = failures_.read(tools_.files, node))
         report_.warnings.push_back(text_of(problem));
     if (auto found = std::ranges::find_if(nodes_, &surviving_node::has_log); found != nodes_.end())
       model_ = found->directory;
-    return caf::none;
   }
 
-  caf::error read_logs() {
+  void read_logs() {
     for (auto& node : nodes_) {
       for (auto& entry : node.missing)
         if (auto text = (node.directory / entry).string() + ": is missing"; entry == "acceptor")
@@ -159,11 +149,9 @@ private:
           report_.warnings.push_back(text);
       if (!node.has_log)
         continue;
-      if (auto failure = slots_.add({node.directory, file_.name, node.name, node.cluster_id, node.is_before_1_0},
-                                    tools_.progress_of("reading the log in " + node.directory.string())))
-        return failure;
+      slots_.add({node.directory, file_.name, node.name, node.cluster_id, node.is_before_1_0},
+                 tools_.progress_of("reading the log in " + node.directory.string()));
     }
-    return caf::none;
   }
 
   /// A snapshot file or a database.
@@ -203,20 +191,25 @@ private:
       unreadable_databases_.push_back(fmt::format("{}: is a database, which only the state machine '{}' can read; to use it, run "
                                                   "that node's usual command once with --export-state",
                                                   (directory / state_directory::name).string(), file_.state_machine));
-    else if (auto slot = databases_.slot_out(node); !slot)
-      report_.warnings.push_back(text_of(slot.error()));
-    else if (*slot > 1)
-      all.push_back({is_trusted, *slot, directory / state_directory::name, &node, true});
+    else
+      find_database(node, is_trusted, all);
+  }
+
+  void find_database(const surviving_node& node, bool is_trusted, std::vector<stored_state>& all) try {
+    if (auto slot = databases_.slot_out(node); slot > 1)
+      all.push_back({is_trusted, slot, node.directory / "replica" / state_directory::name, &node, true});
+  } catch (const start_error& why) {
+    report_.warnings.emplace_back(why.what());
   }
 
   /// Selects the latest usable state that lacks the effects of the failed slots. Those of quarantined replicas are the last
   /// choice.
-  caf::error read_snapshot() {
+  void read_snapshot() {
     std::vector<stored_state> all;
     for (auto& node : nodes_)
       find_states(node, all);
     if (all.empty() && !unreadable_databases_.empty())
-      return invalid_input(unreadable_databases_.front());
+      throw bad_input(unreadable_databases_.front());
     std::ranges::copy(unreadable_databases_, std::back_inserter(report_.warnings));
     for (auto& found : all)
       slots_.note_decided_below(found.slot_out);
@@ -227,37 +220,34 @@ private:
         has_later_snapshot_ = true;
         has_later_database |= found.is_database;
       } else if (use(found)) {
-        return caf::none;
+        return;
       }
-    if (!has_later_database)
-      return caf::none;
-    return runtime_failure(fmt::format("--fail-slot: it is too late for slot {}: the database has committed it; restore a backup "
-                                       "from before that slot",
-                                       *options_.failed_slots.begin()));
+    if (has_later_database)
+      throw host_failure(fmt::format("--fail-slot: it is too late for slot {}: the database has committed it; restore a backup "
+                                     "from before that slot",
+                                     *options_.failed_slots.begin()));
   }
 
   /// Returns false after a warning if the state is unusable.
-  bool use(const stored_state& found) {
+  bool use(const stored_state& found) try {
     auto file = found.is_database ? databases_.export_snapshot(*found.node) : found.path;
     auto cluster_id = found.node->is_before_1_0 ? 0 : found.node->cluster_id; // `find_states` has checked an existing id.
-    auto state = file ? read_state(tools_, *file, file_, cluster_id) : file.error();
-    if (!state) {
-      report_.warnings.push_back(text_of(state.error()));
-      return false;
-    }
+    state_ = read_state(tools_, file, file_, cluster_id);
     if (!found.is_trusted)
       report_.warnings.push_back(found.path.string()
                                  + ": is from a quarantined replica, and no other snapshot is usable: the new "
                                    "cluster starts with a state that differs from that of the old cluster's majority");
-    state_ = std::move(*state);
     state_.machine = {};
     report_.snapshot = found.path;
-    snapshot_ = *file;
+    snapshot_ = file;
     model_ = found.node->directory;
     return true;
+  } catch (const start_error& why) {
+    report_.warnings.emplace_back(why.what());
+    return false;
   }
 
-  caf::error select_commands() {
+  void select_commands() {
     size_t acceptors = 0; // No configuration of these slots has more.
     for (auto& node : nodes_)
       acceptors =
@@ -265,7 +255,7 @@ private:
                                                  : node.members.all().acceptors(state_.slot_out, configurations::no_end).size());
     slots_.select(state_.slot_out, acceptors / 2 + 1);
     if (has_later_snapshot_ && !slots_.has(state_.slot_out))
-      return runtime_failure(
+      throw host_failure(
         fmt::format("--fail-slot: it is too late for slot {}: the snapshots contain its effects, and the log before them "
                     "is gone; name all surviving directories, or restore a backup from before that slot",
                     *options_.failed_slots.begin()));
@@ -281,10 +271,10 @@ private:
       if (failures_.concerns(slot))
         failed_slots.emplace(slot.number, slot);
       commands.add(slot);
-      return is_before_1_0 && !failures_.fails_as_whole(slot) ? check_results(slot) : caf::error{};
+      if (is_before_1_0 && !failures_.fails_as_whole(slot))
+        check_results(slot);
     };
-    if (auto failure = slots_.for_each(add, tools_.progress_of("selecting the commands")))
-      return failure;
+    slots_.for_each(add, tools_.progress_of("selecting the commands"));
     auto selected = commands.select(slots_);
     pieces_ = std::move(selected.pieces);
     report_.slot_out = state_.slot_out;
@@ -302,24 +292,22 @@ private:
       report_.warnings.push_back(fmt::format("{} of the commands are transactions with WATCH. After a gap, keys have other "
                                              "versions, so such a transaction may have no effect although it was acknowledged",
                                              selected.watching));
-    return caf::none;
   }
 
-  /// Returns an error if the new cluster might perform a command of an earlier release with another result.
-  caf::error check_results(const surviving_slot& slot) const {
+  /// Throws if the new cluster might perform a command of an earlier release with another result.
+  void check_results(const surviving_slot& slot) const {
     const changed_results changed{file_.state_machine, unwrap_};
     for (auto& value : slot.values)
       for (auto request : value->getValue().getRequests())
         for (operation_reader all{request.isCommands() ? request.getCommands().getOperations() : schema::Operations::Reader{}};
              all.next();)
           if (changed.may_include(*all, value->getValue().getMachineVersion()))
-            return invalid_input(fmt::format(
+            throw bad_input(fmt::format(
               "slot {}: the command '{}' is only in a log from before release 1.0, and this release may perform it with another "
               "result; nothing was created. Name the directories of all nodes, because another one may have a later state. "
               "Otherwise run the cluster with release 0.10.0, take a backup with its synod-ctl, and restore that with this "
               "release (see backup.md)",
               slot.number, text_of_operation(*all, unwrap_)));
-    return caf::none;
   }
 
   void report_danger(const surviving_failures::danger& found, const surviving_slot& slot) {
@@ -374,14 +362,11 @@ private:
 
 } // namespace
 
-caf::expected<cluster> restore_survivors(const restore_tools& tools, const cluster& file, const survivor_options& options,
-                                         const fs::path& directory,
-                                         const std::function<void(const survivor_report&)>& on_report) {
-  if (auto problem = check_target(tools.files, directory))
-    return problem;
+cluster restore_survivors(const restore_tools& tools, const cluster& file, const survivor_options& options,
+                          const fs::path& directory, const std::function<void(const survivor_report&)>& on_report) {
+  check_target(tools.files, directory);
   survivor_restore restore{tools, file, options, directory};
-  if (auto failure = restore.read())
-    return failure;
+  restore.read();
   on_report(restore.report());
   return restore.create(directory);
 }

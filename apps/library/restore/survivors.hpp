@@ -32,9 +32,8 @@ struct survivor_report {
 };
 
 /// Creates the data directory of a new cluster's only node. Calls `on_report` before it creates anything, also if it then stops
-/// at a gap. Never changes the surviving directories. Returns the new cluster. Blocks.
-caf::expected<cluster> restore_survivors(const restore_tools& tools, const cluster& file, const survivor_options& options,
-                                         const std::filesystem::path& directory,
-                                         const std::function<void(const survivor_report&)>& on_report);
+/// at a gap. Never changes the surviving directories. Returns the new cluster. Blocks, and throws `start_error`.
+cluster restore_survivors(const restore_tools& tools, const cluster& file, const survivor_options& options,
+                          const std::filesystem::path& directory, const std::function<void(const survivor_report&)>& on_report);
 
 } // namespace synod

@@ -1,6 +1,7 @@
 #include "synod/apps/simulation/hosts/simulated_restore.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/apps/library/errors.hpp"
 #include "synod/apps/simulation/hosts/simulated_database.hpp"
 
 #include <algorithm>
@@ -40,10 +41,12 @@ simulated_restore::simulated_restore(const run_context& context, std::span<const
     };
     known.add(machine);
   }
-  auto result = restore_survivors({known, *files, [&] { return random.next(); }}, *file_, options, simulated_host::directory,
-                                  [this](auto& reported) { report = reported; });
-  if (!result)
-    refusal = text_of(result.error());
+  try {
+    restore_survivors({known, *files, [&] { return random.next(); }}, *file_, options, simulated_host::directory,
+                      [this](auto& reported) { report = reported; });
+  } catch (const start_error& why) {
+    refusal = why.what();
+  }
   disk.cut_power(); // The new directory must be durable.
   created = disk.copy();
   for (auto& [path, bytes] : all)

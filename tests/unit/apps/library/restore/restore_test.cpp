@@ -8,6 +8,7 @@
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/apps/library/errors.hpp"
 #include "synod/apps/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
@@ -51,11 +52,13 @@ struct fixture {
     REQUIRE(!file.finish());
   }
 
-  std::string restore() {
+  std::string restore() try {
     restore_tools tools{test::with_strings(), *files, [this] { return random += 7; }};
     tools.lock = [this](auto&) { return on_lock(); };
-    auto restored = restore_from_backup(tools, config, backup, "/data");
-    return restored ? std::string{} : text_of(restored.error());
+    restore_from_backup(tools, config, backup, "/data");
+    return {};
+  } catch (const start_error& why) {
+    return why.what();
   }
 
   /// Leaves what a restore leaves if it is killed before its last step.

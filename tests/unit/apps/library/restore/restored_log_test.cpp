@@ -40,11 +40,11 @@ struct fixture {
   std::string perform(std::set<slot_number> failed = {}) {
     surviving_slots slots{*files};
     for (auto& node : std::exchange(nodes, {}))
-      REQUIRE(!slots.add({"/" + node, "test", node}, {}));
+      slots.add({"/" + node, "test", node}, {});
     auto before = std::exchange(snapshot, fresh(lifetime_ms));
     slots.select(before.slot_out);
     surviving_commands commands{{before.sessions, before.slot_out, before.log_time, lifetime_ms}};
-    REQUIRE(!slots.for_each([&](auto& slot) { return commands.add(slot), caf::error{}; }, {}));
+    slots.for_each([&](auto& slot) { commands.add(slot); }, {});
     selected = commands.select(slots);
     gaps.clear();
     for (auto& part : {slots.gaps(), selected.gaps})
@@ -54,7 +54,7 @@ struct fixture {
     auto append = [&](const message<schema::Pvalue>& pvalue) { return restored.push_back(pvalue), caf::error{}; };
     auto note = [&](uint64_t bytes, uint64_t total_bytes) { last_progress = {bytes, total_bytes}; };
     const surviving_failures failures{std::move(failed)};
-    REQUIRE(!write_restored_log(slots, selected.pieces, {9, 1, before.slot_out, failures, before.sessions}, append, note));
+    write_restored_log(slots, selected.pieces, {9, 1, before.slot_out, failures, before.sessions}, append, note);
     runner running;
     execution replica{std::move(before), running};
     no_client replies;

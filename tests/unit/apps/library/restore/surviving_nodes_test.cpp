@@ -1,6 +1,7 @@
 #include "synod/apps/library/restore/surviving_nodes.hpp"
 
 #include "synod/actors/role/diagnostics/error_text.hpp"
+#include "synod/apps/library/errors.hpp"
 
 #include <doctest/doctest.h>
 
@@ -25,14 +26,13 @@ configurations replaced_by(node_id joiner, uint16_t port = 1) {
 }
 
 /// Returns the error, or all warnings.
-std::string checked(std::vector<surviving_node> nodes) {
-  auto warnings = check_one_cluster(nodes);
-  if (!warnings)
-    return "error: " + text_of(warnings.error());
+std::string checked(std::vector<surviving_node> nodes) try {
   std::string all;
-  for (auto& warning : *warnings)
+  for (auto& warning : check_one_cluster(nodes))
     all += warning + "\n";
   return all;
+} catch (const start_error& why) {
+  return std::string{"error: "} + why.what();
 }
 
 } // namespace

@@ -8,6 +8,7 @@
 #include "synod/actors/replica/comparison/state_comparison.hpp"
 #include "synod/actors/replica/failures/frontier_files.hpp"
 #include "synod/actors/role/records/durable_message.hpp"
+#include "synod/apps/library/errors.hpp"
 #include "synod/apps/simulation/world/simulated_disk.hpp"
 
 #include <doctest/doctest.h>
@@ -24,17 +25,16 @@ struct fixture {
   /// Creates the directory /NAME. Its log has an opening in slot 1, and N commands in each slot N from 2 to 4.
   void create(const std::string& name) {
     auto decided = [](const restore_context::append& append) {
-      auto failure = append(pvalue_of({1, 1, 1}, 1, {open_request(5)}, 1));
-      for (uint64_t slot = 2, cid = 1; slot <= 4 && !failure; cid += slot++) {
+      REQUIRE(!append(pvalue_of({1, 1, 1}, 1, {open_request(5)}, 1)));
+      for (uint64_t slot = 2, cid = 1; slot <= 4; cid += slot++) {
         std::vector<std::vector<std::string>> commands(slot, {"INCR", "n"});
-        failure = append(pvalue_of({1, 1, 1}, slot, {request_of(max_requests, cid, commands)}, 1, slot));
+        REQUIRE(!append(pvalue_of({1, 1, 1}, slot, {request_of(max_requests, cid, commands)}, 1, slot)));
       }
-      return failure;
     };
     auto own = config;
     own.id = 7;
     std::swap(own.nodes.front(), own.nodes.at(static_cast<size_t>(name[0] - 'a')));
-    REQUIRE(!restore_data_directory(tools, "/" + name, own, {{}, 1, decided}));
+    restore_data_directory(tools, "/" + name, own, {{}, 1, decided});
   }
 
   std::filesystem::path add_snapshot(const std::string& name, slot_number slot_out, bool is_quarantined) {
@@ -63,9 +63,12 @@ struct fixture {
   }
 
   /// Returns whether the directory `target` was created.
-  bool restore(std::vector<std::filesystem::path> from, const char* target = "/new", std::set<slot_number> failed = {}) {
+  bool restore(std::vector<std::filesystem::path> from, const char* target = "/new", std::set<slot_number> failed = {}) try {
     auto keep = [this](const survivor_report& found) { report = found; };
-    return static_cast<bool>(restore_survivors(tools, config, {std::move(from), false, failed}, target, keep));
+    restore_survivors(tools, config, {std::move(from), false, failed}, target, keep);
+    return true;
+  } catch (const start_error&) {
+    return false;
   }
 
   bool warns_of(std::string_view text) const {
