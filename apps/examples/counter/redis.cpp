@@ -1,17 +1,13 @@
-// A replicated counter with the web UI and a port for Redis clients, which send ADD AMOUNT and VALUE. Needs no store.
+// The counter with the web UI, and with a port for Redis clients, which send ADD AMOUNT and VALUE. A build of Synod without the
+// store makes its programs counter-dev and counter-node from this file.
 #include <synod/gateway.hpp>
 #include <synod/web_ui.hpp>
 
-struct add {
-  int32_t amount;
-};
-
+struct add { int32_t amount; }; // No single command can overflow the total.
 struct value {};
-
 struct counter {
   int64_t total = 0;
-
-  int64_t apply(const add& command) { return total += command.amount; }
+  int64_t apply(const add& x) { return total += x.amount; }
   int64_t query(const value&) const { return total; }
 };
 

@@ -1,5 +1,0 @@
-foreach(use dev node)
-  add_executable(counter-${use} main.cpp)
-  target_compile_definitions(counter-${use} PRIVATE RUN=run_${use})
-  target_link_libraries(counter-${use} PRIVATE synod_gateway synod_web_ui)
-endforeach()
