@@ -107,13 +107,16 @@ struct send_blocked {
 };
 
 /// A client to the replica of its node: answer my queries from your present state, and send me `local_proof`. Never serialized.
-struct read_locally {};
+struct read_locally {
+  slot_number awaited_slot_out = 0; ///< if not 0, the replica also sends a proof when it has performed all lower slots
+};
 
 /// Replica to the client that reads locally, after each change. Never serialized.
 struct local_proof {
   /// The state has every write that was acknowledged before this time of `environment::boot_clock`, and so have all later states.
   std::chrono::nanoseconds time{0};
   const char* refusal = nullptr; ///< if set, why the replica answers no local read; a literal
+  slot_number slot_out = 0;      ///< the replica has performed all lower slots, and perhaps more
 
   bool operator==(const local_proof&) const = default;
 };

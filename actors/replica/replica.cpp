@@ -67,7 +67,7 @@ replica::behavior_type replica::make_behavior() {
     then_advance([this](const message<schema::Query>& query) { on_query(query); }),
     then_advance([this](const message<schema::Awaiting>& awaiting) { on_awaiting(awaiting); }),
     then_advance([this](const message<schema::Probe>& probe) { on_probe(probe); }),
-    then_advance([this](read_locally) { reads_.local().set_reader(current_sender()); }),
+    then_advance([this](read_locally from) { reads_.local().set_reader(current_sender(), from.awaited_slot_out); }),
     then_advance([this](const message<schema::Alive>& alive) { on_alive(alive); }),
     then_advance([this](const message<schema::Health>& health) { on_health(health); }),
     then_advance([this](const message<schema::Subscribe>& request) { on_subscribe(request); }),

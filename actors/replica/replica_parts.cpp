@@ -151,7 +151,7 @@ void replica::serve_reads() {
 void replica::send_local_proof() {
   auto& local = reads_.local();
   if (local.reader())
-    if (auto proof = local.take_report(execution_->has_state(), comparison_.is_quarantined()))
+    if (auto proof = local.take_report(execution_->has_state(), comparison_.is_quarantined(), slot_out()))
       send(caf::actor_cast<session_actor>(local.reader()), *proof);
 }
 

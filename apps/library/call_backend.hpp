@@ -25,7 +25,7 @@ struct call_request {
   kind what;
   std::vector<std::string> words{};
   std::optional<std::chrono::milliseconds> timeout{}; // `nullopt`: the client's default
-  position after{};                                   // for `subscribe`
+  position after{};                                   // for `subscribe`; a local read waits for it
   bool continues = false;
   std::shared_ptr<const tenure> fence{}; // if set, the call ends with this tenure
 };

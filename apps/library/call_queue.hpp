@@ -37,9 +37,7 @@ public:
   running_singleton start_singleton(std::shared_ptr<call_backend> owner, std::string name, singleton_options options,
                                     singleton_function run) override;
 
-private:
-  class caller;
-  class local_caller;
+  // The rest of the interface is for the actor (callers.hpp).
 
   /// The part of a call that is needed until its reply.
   struct pending_call {
@@ -56,10 +54,13 @@ private:
   std::vector<queued_call> take(std::vector<queued_call> spare);
   /// Returns the waiting calls. Later calls fail.
   std::vector<queued_call> detach(const caf::abstract_actor* stopping);
+  /// Frees the share of a finished call in the limits.
   void release(size_t bytes);
-  template <class Caller>
-  caf::actor spawn_caller(const environment_ptr& environment, client::options options, std::vector<caf::actor> others = {});
   std::exception_ptr stop_error();
+  spdlog::logger& log() const { return *log_; }
+
+private:
+  caf::actor use(caf::actor caller);
 
   const client_options options_;
   const std::shared_ptr<spdlog::logger> log_;

@@ -35,6 +35,17 @@ public:
     is_write_ = is_write;
     group_ = group;
   }
+  /// Makes this call end like a write that was sent and has the deadline of `first`. Must precede every wait.
+  void continue_after(const call_state& first) {
+    set_deadline(first.deadline_, true, first.group_);
+    is_claimed_ = true;
+  }
+  /// Returns `nullopt` without a deadline.
+  std::optional<std::chrono::milliseconds> time_left() const {
+    if (deadline_ == std::chrono::steady_clock::time_point::max())
+      return std::nullopt;
+    return std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now());
+  }
   /// Makes a wait poll for some microseconds before it sleeps. Waking the thread takes longer than a lone local read, so polling
   /// gives several times as many reads for less CPU time. Must precede every wait.
   void expect_soon() { is_expected_soon_ = true; }

@@ -26,10 +26,12 @@ public:
   using typed_client<State>::typed_client;
 
   template <class Query>
-  future<local_result<result_of<State, Query>>> read(const Query& query, std::chrono::milliseconds max_age) const {
+  future<local_result<result_of<State, Query>>> read(const Query& query, std::chrono::milliseconds max_age,
+                                                     const position& after = {}, const call_options& options = {}) const {
     using value = result_of<State, Query>;
     static_assert(!internal::applies<State, Query>, "Only a command with a function query() can be read locally.");
-    return {this->submit(basic_client::mode::positioned_read, this->words_of(query), {}), [max_age](const reply_value& reply) {
+    return {this->submit(basic_client::mode::positioned_read, this->words_of(query), options, after),
+            [max_age](const reply_value& reply) {
               auto age = checked_age(reply, max_age); // Comes first, because an outdated state may have refused the query.
               auto [result, at] = local_reader::template decode_positioned<value>(reply.elements.at(0));
               return local_result<value>{std::move(result), at, age};

@@ -7,10 +7,15 @@
 
 namespace synod {
 
-/// A notification or the result of a read, with its position.
+/// A notification or the result of a call, with its position.
 template <class Value>
 struct positioned {
   Value value;
+  synod::position position;
+};
+/// The same for a write without a result.
+template <>
+struct positioned<void> {
   synod::position position;
 };
 

@@ -64,7 +64,10 @@ public:
 protected:
   /// \cond
   enum class mode { write, read, positioned_read };
-  std::shared_ptr<call_state> submit(mode how, std::vector<std::string> words, const call_options& options) const;
+  std::shared_ptr<call_state> submit(mode how, std::vector<std::string> words, const call_options& options,
+                                     const position& after = {}) const;
+  /// The reply has the form of a positioned read.
+  std::shared_ptr<call_state> with_position(const std::shared_ptr<call_state>& write, const call_options& options) const;
   [[noreturn]] static void throw_undecodable(const decode_error& why);
 
   std::shared_ptr<call_backend> backend_;
@@ -103,6 +106,16 @@ public:
     return {submit(mode::positioned_read, words_of(command), options), &decode_positioned<result_of<State, Command>>};
   }
 
+  /// Sends a write, and also returns a position from which on every state has its effect, for `node::read_local`. Later writes
+  /// may precede that position. Takes a read longer than `call`. If only that read fails, the future has `outcome_unknown`.
+  template <class Command>
+  future<positioned<result_of<State, Command>>> write_with_position(const Command& command,
+                                                                    const call_options& options = {}) const {
+    static_assert(internal::applies<State, Command>, "Use read_with_position() for a command with a function query().");
+    return {with_position(submit(mode::write, words_of(command), options), options),
+            &decode_positioned<result_of<State, Command>>};
+  }
+
 protected:
   /// \cond
   template <class Command>
@@ -128,7 +141,13 @@ protected:
   template <class Result>
   static positioned<Result> decode_positioned(const reply_value& reply) {
     auto& parts = unless_error(reply).elements;
-    return {decode<Result>(parts.at(1)), parse_position(parts.at(0).text).value()};
+    auto at = parse_position(parts.at(0).text).value();
+    if constexpr (std::is_void_v<Result>) {
+      decode<void>(parts.at(1));
+      return {at};
+    } else {
+      return {decode<Result>(parts.at(1)), at};
+    }
   }
   /// \endcond
 };

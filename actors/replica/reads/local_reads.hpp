@@ -19,9 +19,10 @@ class local_reads {
 public:
   using client = caf::strong_actor_ptr; ///< stored and returned; this class sends nothing
 
-  /// Replaces the reader. Null means none.
-  void set_reader(client reader) {
+  /// Replaces the reader. Null means none. See `read_locally` for the slot.
+  void set_reader(client reader, slot_number awaited_slot_out = 0) {
     reader_ = std::move(reader);
+    awaited_slot_out_ = awaited_slot_out;
     reported_.reset();
   }
   const client& reader() const { return reader_; }
@@ -31,8 +32,12 @@ public:
   std::optional<std::chrono::nanoseconds> proven() const { return proven_; }
 
   /// Returns the message for the reader, or `nullopt` if the reader has the same one already.
-  std::optional<local_proof> take_report(bool has_state, bool is_quarantined) {
-    local_proof report{proven_.value_or(std::chrono::nanoseconds{0})};
+  std::optional<local_proof> take_report(bool has_state, bool is_quarantined, slot_number slot_out = 0) {
+    if (awaited_slot_out_ != 0 && has_state && slot_out >= awaited_slot_out_) { // A report for each slot would slow all writes.
+      awaited_slot_out_ = 0;
+      reached_slot_out_ = slot_out;
+    }
+    local_proof report{.time = proven_.value_or(std::chrono::nanoseconds{0}), .slot_out = reached_slot_out_};
     if (is_quarantined)
       report.refusal = "the replica of this node is quarantined";
     else if (!has_state)
@@ -44,6 +49,8 @@ public:
 
 private:
   client reader_;
+  slot_number awaited_slot_out_ = 0;
+  slot_number reached_slot_out_ = 0;
   std::optional<std::chrono::nanoseconds> proven_;
   std::optional<local_proof> reported_;
 };

@@ -88,6 +88,11 @@ public:
                                                              std::chrono::milliseconds max_age = no_timeout) const {
       return local_reader<State>{local_backend(), described()}.read(query, max_age);
     }
+    template <class Query>
+    future<local_result<result_of<State, Query>>> read_local(const Query& query, const position& after,
+                                                             const call_options& options = {}) const {
+      return local_reader<State>{local_backend(), described()}.read(query, no_timeout, after, options);
+    }
 
   private:
     friend local_cluster;

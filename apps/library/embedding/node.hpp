@@ -227,6 +227,13 @@ public:
                                                            std::chrono::milliseconds max_age = no_timeout) const {
     return local_reader<State>{local_backend(), described()}.read(query, max_age);
   }
+  /// The same, but first waits until the replica has reached `after`, which may come from `write_with_position` at any node. The
+  /// future has `not_performed` if the timeout ends that wait. A position from before a restore has no meaning after it.
+  template <class Query>
+  future<local_result<result_of<State, Query>>> read_local(const Query& query, const position& after,
+                                                           const call_options& options = {}) const {
+    return local_reader<State>{local_backend(), described()}.read(query, no_timeout, after, options);
+  }
 };
 
 } // namespace synod
