@@ -68,6 +68,18 @@ node_set cluster::nodes_with(const std::string& role) const {
   return found;
 }
 
+std::string label_of(const std::string& name, const endpoint& address) {
+  return (name.empty() ? "the seed " : "node " + name + " at ") + to_string(address);
+}
+
+std::vector<node_description> cluster::nodes_and_seeds() const {
+  auto all = nodes;
+  for (auto& seed : seeds)
+    if (std::ranges::none_of(all, [&](auto& node) { return to_string(node.address) == to_string(seed); }))
+      all.emplace_back().address = seed;
+  return all;
+}
+
 const node_description& cluster::bootstrap_node() const {
   auto found = std::ranges::find_if(nodes, &node_description::has_paxos_role);
   return found == nodes.end() ? nodes.front() : *found; // A program's list may have only a node without such a role.

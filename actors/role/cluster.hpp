@@ -62,6 +62,9 @@ struct node_description {
   bool serves_clients() const { return !ports.empty(); }
 };
 
+/// Returns "node NAME at ADDRESS", or "the seed ADDRESS" if the name is empty.
+std::string label_of(const std::string& name, const endpoint& address);
+
 /// Returns a non-zero hash of the name. It stands in for a node's id until a data directory or a configuration provides that.
 node_id id_of_name(const std::string& name);
 
@@ -93,6 +96,7 @@ struct cluster {
   bool auto_bootstrap = false;  ///< empty nodes may form a new cluster without synod-ctl init
   std::filesystem::path path;   ///< of the cluster file; empty if there is none
   bool is_from_program = false; ///< from `cluster_options`, whose nodes need not be all members
+  std::vector<endpoint> seeds;  ///< further addresses at which some member may answer
 
   unsigned group_count = 1;       ///< the key `groups`
   std::optional<unsigned> group;  ///< set if this cluster is one of those groups (node/config/groups.hpp)
@@ -106,7 +110,7 @@ struct cluster {
   /// The cluster's first configuration, for use when `decided` is set. Empty if this node joined later and must get its state
   /// from other nodes.
   configurations first_members;
-  /// This node was restored, has been the only acceptor since, and its cluster file names further ones.
+  /// This node was restored, has been the only acceptor since, and its cluster file names further ones or seeds.
   bool awaits_acceptor = false;
   /// The number of acceptors in the cluster file, if this node was restored and has been the only one since. Otherwise 0.
   size_t acceptors_after_restore = 0;
@@ -123,6 +127,8 @@ struct cluster {
   const node_description* find(const std::string& node) const;
   /// Returns the first node with a Paxos role. Only this node creates a cluster, by bootstrapping or from a restore.
   const node_description& bootstrap_node() const;
+  /// Returns the nodes, followed by an entry for each seed at another address. Such an entry has no name and no roles.
+  std::vector<node_description> nodes_and_seeds() const;
   /// Throws `std::out_of_range` if the role is not registered.
   const option_values& options_of(const std::string& role) const { return role_options.at(role); }
   /// Returns the name of the node that should lead, or an empty string.

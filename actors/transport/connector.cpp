@@ -70,7 +70,8 @@ private:
     if (other_ && !remote_link::is_gone(other_) && to_string(where) == to_string(where_))
       return {};
     drop();
-    auto connected = connect_to(where, connect_limit, lookup_);
+    // A host name may stand for several nodes, and the resolver may always put a useless one first, such as this node.
+    auto connected = connect_to(where, connect_limit, lookup_, options_.expected_node.empty() ? attempts_++ : 0);
     if (!connected)
       return caf::make_error(caf::sec::cannot_connect_to_node, text_of(connected.error()));
     auto socket = *connected;
@@ -95,6 +96,7 @@ private:
 
   link_handshake::options options_;
   name_lookup lookup_;
+  size_t attempts_ = 0;
   endpoint where_;              // the address of the current link
   caf::strong_actor_ptr other_; // the node actor at that address
 };

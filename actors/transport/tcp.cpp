@@ -204,12 +204,16 @@ void acknowledge_now(int socket) {
   ::setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
-caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit, name_lookup lookup) {
+caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit, name_lookup lookup, size_t turn) {
   auto all = lookup == name_lookup::limited ? addresses_within(where, limit) : addresses_of(where, 0);
   if (!all)
     return all.error();
   auto failure = EADDRNOTAVAIL;
-  for (auto* address = all->get(); address; address = address->ai_next) {
+  std::vector<const addrinfo*> addresses;
+  for (auto* address = all->get(); address; address = address->ai_next)
+    addresses.push_back(address);
+  for (size_t i = 0; i < addresses.size(); ++i) {
+    auto* address = addresses[(turn + i) % addresses.size()];
     auto socket = new_socket(*address);
     failure = socket < 0 ? errno : try_connect(socket, *address, limit);
     if (failure == 0) {

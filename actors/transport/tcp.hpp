@@ -70,6 +70,8 @@ void acknowledge_now(int socket);
 enum class name_lookup : uint8_t { patient, limited };
 
 /// Returns a connected socket, or the error. Blocks for at most `limit` per address of the host, after name resolution.
-caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit, name_lookup lookup = name_lookup::patient);
+/// `turn` selects the address that is tried first.
+caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit, name_lookup lookup = name_lookup::patient,
+                              size_t turn = 0);
 
 } // namespace synod

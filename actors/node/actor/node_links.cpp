@@ -185,7 +185,7 @@ void node_links::link_down(node_id other, const std::string& why) {
 /// Fetches the hello of one node of the cluster file, without becoming its peer. All members that this node knows may have been
 /// replaced, and their successors connect only to members.
 void node_links::search_members() {
-  auto* asked = is_searching_ ? nullptr : links_.next_to_ask(*options_.file, actor_.clock().now());
+  auto asked = is_searching_ ? std::nullopt : links_.next_to_ask(*options_.file, actor_.clock().now());
   if (!asked)
     return;
   is_searching_ = true;

@@ -14,7 +14,7 @@ class waiting_node : public caf::event_based_actor {
 public:
   waiting_node(caf::actor_config& config, waiting_options options) : event_based_actor{config}, options_{std::move(options)} {
     for (auto& node : rule_.peers())
-      connectors_[node.name] = options_.links.make_connector(node.name);
+      connectors_[admission::key_of(node)] = options_.links.make_connector(node.name);
   }
 
   const char* name() const override { return "node"; }
@@ -87,10 +87,12 @@ private:
   void poll() {
     if (connectors_.empty())
       return finish_poll();
-    for (auto& node : rule_.peers())
-      request(connectors_.at(node.name), caf::infinite, caf::connect_atom::value, node.address.host, node.address.port)
-        .then([this, node](const caf::strong_actor_ptr& actor) { ask(node.name, actor); },
-              [this, node](const caf::error& why) { on_answer(node.name, nullptr, {{}, text_of(why)}); });
+    for (auto& node : rule_.peers()) {
+      auto key = admission::key_of(node);
+      request(connectors_.at(key), caf::infinite, caf::connect_atom::value, node.address.host, node.address.port)
+        .then([this, key](const caf::strong_actor_ptr& actor) { ask(key, actor); },
+              [this, key](const caf::error& why) { on_answer(key, nullptr, {{}, text_of(why)}); });
+    }
   }
 
   void ask(const std::string& peer_name, const caf::strong_actor_ptr& actor) {
@@ -110,7 +112,7 @@ private:
     update_permission();
     polled_.clear();
     for (auto& [peer_name, answer] : answers_)
-      if (answer.hello)
+      if (answer.hello && rule_.own().file.find(peer_name))
         polled_[peer_name] = answer.hello->getStanding();
     if (auto found = rule_.on_poll(std::exchange(answers_, {})); found && !awaits_disk()) {
       has_found_ = true;
@@ -192,7 +194,7 @@ private:
 
   waiting_options options_;
   admission& rule_ = options_.rule;
-  std::map<std::string, connector_actor> connectors_; // by name
+  std::map<std::string, connector_actor> connectors_; // by `admission::key_of`
   admission::answers answers_;                        // of the poll in flight
   std::map<std::string, schema::Standing> polled_;    // the answers to the previous poll
   backoff retry_{std::chrono::milliseconds{10}, std::chrono::milliseconds{250}};

@@ -116,6 +116,8 @@ cluster group_of(const cluster& file, unsigned group) {
       if (where.port != 0) // Port 0 selects any free port.
         where.port = static_cast<uint16_t>(where.port + group);
     });
+  for (auto& seed : derived.seeds)
+    seed.port = static_cast<uint16_t>(seed.port + group);
   return derived;
 }
 

@@ -18,8 +18,8 @@ bool names_cluster(const admission::answers& all) {
 } // namespace
 
 std::vector<node_description> admission::peers() const {
-  auto others = own_.file.nodes;
-  std::erase_if(others, [this](auto& node) { return node.name == own_.name || !node.has_paxos_role(); });
+  auto others = own_.file.nodes_and_seeds();
+  std::erase_if(others, [this](auto& node) { return node.name == own_.name || (!node.name.empty() && !node.has_paxos_role()); });
   return others;
 }
 
@@ -34,8 +34,11 @@ message<schema::Hello> admission::hello() const {
 }
 
 std::optional<initial_cluster> admission::on_poll(const answers& all) {
-  if (may_bootstrap() && !names_cluster(all))
-    return try_to_bootstrap(all);
+  if (may_bootstrap() && !names_cluster(all)) {
+    auto listed = all; // A seed becomes no member, and may be this node. The permission has needed its answer.
+    std::erase_if(listed, [this](auto& entry) { return !own_.file.find(entry.first); });
+    return try_to_bootstrap(listed);
+  }
   round_ = {};
   first_round_ = {};
   return try_to_join(all);
@@ -48,8 +51,10 @@ std::vector<message<schema::Hello>> admission::select(const answers& all, peer_c
   waits_for_.clear();
   for (auto& [name, from] : all)
     if (auto why = from.hello ? (this->*check)(*from.hello) : from.problem) {
-      reason_ += fmt::format("; node {} at {}: {}", name, to_string(own_.file.find(name)->address), *why);
-      waits_for_.push_back(name);
+      auto* listed = own_.file.find(name);
+      reason_ += fmt::format("; {}: {}", listed ? label_of(name, listed->address) : "the seed " + name, *why);
+      if (listed)
+        waits_for_.push_back(name);
     } else {
       passed.push_back(from.hello);
     }

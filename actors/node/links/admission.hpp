@@ -15,12 +15,12 @@ struct initial_cluster {
   bool is_id_used = false; ///< the node has run with its id before, so its directory is a copy from the time of its wait
 };
 
-/// Judges the answers of the other Paxos nodes of the cluster file. Sends and stores nothing.
+/// Judges the answers of the other Paxos nodes of the cluster file, and of the seeds. Sends and stores nothing.
 ///
 /// - An empty node enters the cluster of any peer that has one.
 /// - The file's first Paxos node bootstraps a cluster once all others have answered "empty" in two rounds, with the same ids.
 ///   They were then all empty at one moment. After a single round, or with a majority, another cluster may exist.
-///   A node answers "empty" only with auto-bootstrap, or while synod-ctl init permits it, because its volume may just be missing.
+///   A node answers "empty" only with auto-bootstrap, or while an operator permits it, because its volume may just be missing.
 /// - The default limits of a new cluster follow from the memory of its smallest voting replica. A replica that cannot hold the
 ///   data of a running cluster waits.
 /// - A node with an unusable directory never answers "empty". It enters its own cluster again once a member serves without it.
@@ -39,20 +39,21 @@ public:
     message<schema::Hello> hello; ///< null if the node is unreachable
     std::string problem{};        ///< why `hello` is null
   };
-  using answers = std::map<std::string, answer>; ///< by name, for all `peers`
+  using answers = std::map<std::string, answer>; ///< by `key_of`, for all `peers`
 
   explicit admission(applicant own) : own_{std::move(own)} {}
 
   const applicant& own() const { return own_; }
   const node_description& self() const { return *own_.file.find(own_.name); }
-  /// Returns the nodes to ask.
+  /// Returns the nodes and the seeds to ask.
   std::vector<node_description> peers() const;
+  static std::string key_of(const node_description& peer) { return peer.name.empty() ? to_string(peer.address) : peer.name; }
   /// Returns this node's answer to the polls of others.
   message<schema::Hello> hello() const;
 
   /// Returns whether the node has never belonged to a cluster, as far as its directory shows.
   bool is_new() const { return own_.file.id == 0 && !own_.defect; }
-  /// Gives or withdraws the permission of synod-ctl init.
+  /// Gives or withdraws an operator's permission.
   void permit_bootstrap(bool is_permitted) { is_permitted_ = is_permitted; }
   /// Overrides that permission and auto-bootstrap, while there is a sign of a cluster that the peers do not show.
   void forbid_bootstrap(bool is_forbidden) { is_forbidden_ = is_forbidden; }

@@ -133,9 +133,9 @@ std::optional<endpoint> link_table::next_address(node_id other, const cluster& f
   return link.uses_file_address ? addresses.front() : addresses.back();
 }
 
-const node_description* link_table::next_to_ask(const cluster& file, time_point now) {
+std::optional<node_description> link_table::next_to_ask(const cluster& file, time_point now) {
   if (has_moved(members_.all(), self_.id, self_.address)) // A moved node may be a clone.
-    return nullptr;
+    return std::nullopt;
   std::set<std::string> skipped{self_.name};
   node_set present{self_.id};
   for (auto& [other, link] : links_) {
@@ -145,11 +145,12 @@ const node_description* link_table::next_to_ask(const cluster& file, time_point 
       skipped.insert(link.name);
   }
   if (members_.all().latest().quorum().satisfied_by(present))
-    return nullptr;
-  for (size_t tried = 0; tried < file.nodes.size(); ++tried)
-    if (auto& node = file.nodes[file_position_++ % file.nodes.size()]; !skipped.contains(node.name))
-      return &node;
-  return nullptr;
+    return std::nullopt;
+  auto all = file.nodes_and_seeds();
+  for (size_t tried = 0; tried < all.size(); ++tried)
+    if (auto& node = all[file_position_++ % all.size()]; !skipped.contains(node.name))
+      return node;
+  return std::nullopt;
 }
 
 bool link_table::add_connector(node_id other) {

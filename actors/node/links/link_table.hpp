@@ -68,9 +68,9 @@ public:
   /// Returns the address for the next attempt, or `nullopt` if there is none now. Alternates between the cluster file's address
   /// and the stored one, because either may be out of date.
   std::optional<endpoint> next_address(node_id other, const cluster& file);
-  /// Returns the next node of the file to ask for later configurations, or null. A node asks after the majority that it
-  /// knows has been absent for `absence_warning_delay`. Skips the nodes that a link already connects to.
-  const node_description* next_to_ask(const cluster& file, time_point now);
+  /// Returns the next node of the file, or seed, to ask for later configurations, or `nullopt`. A node asks after the majority
+  /// that it knows has been absent for `absence_warning_delay`. Skips the nodes that a link already connects to.
+  std::optional<node_description> next_to_ask(const cluster& file, time_point now);
   /// Lets this node connect to a disconnected peer. Returns false if there is no such peer, or it has a connector already.
   bool add_connector(node_id other);
   /// Returns false, and changes nothing, unless the peer is disconnected, has a connector, and no attempt is in flight.

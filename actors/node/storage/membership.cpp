@@ -171,7 +171,8 @@ cluster membership::now(const cluster& file, node_id self) const {
   current.decided = all_;
   current.first_members = initial_;
   current.acceptors_after_restore = is_restored_ ? file.nodes_with("acceptor").size() : 0;
-  current.awaits_acceptor = current.acceptors_after_restore > 1;
+  current.awaits_acceptor =
+    current.acceptors_after_restore > 1 || (is_restored_ && file.nodes_and_seeds().size() > file.nodes.size());
   current.nodes.clear();
   for (auto& node : all_.latest().nodes())
     if (node.id != self)

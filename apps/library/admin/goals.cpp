@@ -75,12 +75,28 @@ std::string find_unequal_list(const std::map<std::string, std::string>& terms, c
   return {};
 }
 
+/// Returns why the seeds do not rule an existing cluster out, or `nullopt`.
+std::optional<goal_result> check_seeds(caf::scoped_actor& self, const cluster& file) {
+  for (auto& seed : file.seeds) {
+    node_connection node{self, file, seed};
+    if (auto hello = node.hello(); !hello)
+      return goal_result{goal_result::late, fmt::format("{} does not answer, so a cluster may exist there: {}",
+                                                        label_of({}, seed), synod::text_of(node.problem()))};
+    else if (hello->getClusterId() != 0)
+      return goal_result{goal_result::refused,
+                         label_of({}, seed) + " belongs to a cluster, so a bootstrap would create a second one"};
+  }
+  return std::nullopt;
+}
+
 /// Permits the bootstrap if all nodes answer, and expect the same node to create the cluster. Each node follows its own list, so
 /// several nodes that come first in their lists would create several clusters.
 goal_result permit_bootstrap(caf::scoped_actor& self, const cluster& file, const std::vector<node_report>& reports,
                              bool& has_permitted) {
   if (auto unreachable = find_unreachable(reports); !unreachable.empty())
     return {goal_result::late, unreachable};
+  if (auto doubt = has_permitted ? std::nullopt : check_seeds(self, file))
+    return *doubt;
   std::map<std::string, node_connection> nodes;
   std::map<std::string, std::string> terms;
   std::string first_node;

@@ -33,6 +33,24 @@ std::string field_in_line(const cluster_options& options, size_t line) {
   return line > end_of_nodes ? fmt::format("cluster_options::settings, line {}", line - end_of_nodes) : "cluster_options";
 }
 
+std::vector<endpoint> parse_seeds(const cluster_options& options, bool has_secret) {
+  constexpr size_t max_seeds = 64;
+  if (options.seeds.size() > max_seeds)
+    throw bad_input(
+      fmt::format("cluster_options::seeds: expected at most {} addresses, found {}", max_seeds, options.seeds.size()));
+  std::vector<endpoint> all;
+  for (auto& text : options.seeds) {
+    auto field = fmt::format("cluster_options::seeds[{}]", all.size());
+    auto seed = parse_endpoint(text);
+    if (!seed || seed->port == 0)
+      throw bad_input(fmt::format("{}: expected HOST:PORT, found {}", field, toml_string(text)));
+    if (!has_secret && !is_loopback(seed->host))
+      throw bad_input(field + ": the cluster has no secret: expected a loopback address, or cluster_options::secrets");
+    all.push_back(std::move(*seed));
+  }
+  return all;
+}
+
 } // namespace
 
 // The settings come last, so that a mistake in them cannot change the meaning of the other fields.
@@ -56,6 +74,9 @@ cluster cluster_of(const cluster_options& options, const registry& known, const 
   throw_if(check_secrets(options.secrets, "cluster_options::secrets"));
   auto config = value_or_throw(
     parse_cluster(to_string(options), known, {options.secrets, secret_file, std::bind_front(field_in_line, std::cref(options))}));
+  config.seeds = parse_seeds(options, !config.secrets.empty());
+  if (std::ranges::any_of(config.seeds, [&](auto& seed) { return seed.port + config.group_count - 1 > UINT16_MAX; }))
+    throw bad_input("cluster_options::seeds: expected ports that leave a further one for each group");
   // A list may name only the node itself, which would then form a second cluster after a loss of its disk.
   if (config.auto_bootstrap)
     throw bad_input("cluster_options::settings: auto-bootstrap is not allowed; call bootstrap() instead");

@@ -18,15 +18,19 @@ struct cluster_node {
 struct cluster_options {
   std::string name;
   /// Only a way to find the cluster, because a data directory knows its members. A node lists itself. While its directory may be
-  /// empty, it also lists a running member. `basic_node::bootstrap` makes the listed nodes the first members, and
-  /// needs each role of Paxos among them.
+  /// empty, it also needs a running member, here or in `seeds`. `basic_node::bootstrap` makes the listed nodes the first members,
+  /// and needs each role of Paxos among them.
   std::vector<cluster_node> nodes;
   /// Each is like a line of a secret file, with 16 to 1024 bytes. Required unless all addresses are on the loopback.
   std::vector<std::string> secrets{};
   std::string settings{}; ///< any other keys and tables of the cluster file, in TOML
+  /// Up to 64 further addresses, as HOST:PORT, at which any member may answer. A host name may stand for several nodes, including
+  /// this one. With groups, each is the address of group 0.
+  std::vector<std::string> seeds{};
 };
 
-/// Returns a cluster file without `secrets`. For `synod-ctl`, `settings` must have the keys `secret-file` and `state-machine`.
+/// Returns a cluster file without `secrets` and `seeds`. For `synod-ctl`, `settings` must have the keys `secret-file` and
+/// `state-machine`.
 std::string to_string(const cluster_options& options);
 
 } // namespace synod

@@ -69,8 +69,15 @@ std::shared_ptr<call_backend> connect_backend(const std::filesystem::path& confi
 std::shared_ptr<call_backend> connect_backend(const cluster_options& listed, const basic_machine* described,
                                               const connect_options& options) {
   check_may_wait("connect");
-  auto config = cluster_of(listed, built_in().accept_unknown(), absolute_or_empty(options.secret_file));
-  return connect_to_any({value_or_throw(select_group(config, options.group))}, described, options)->get(0);
+  auto given = listed;
+  auto has_only_seeds = given.nodes.empty() && !given.seeds.empty();
+  if (has_only_seeds) // The checks of a cluster need a node.
+    given.nodes.push_back({"any", "127.0.0.1:1"});
+  auto file = cluster_of(given, built_in().accept_unknown(), absolute_or_empty(options.secret_file));
+  auto config = value_or_throw(select_group(file, options.group));
+  if (has_only_seeds)
+    config.nodes.clear();
+  return connect_to_any({config}, described, options)->get(0);
 }
 
 std::shared_ptr<group_backends> connect_backends(const std::filesystem::path& config_file, const basic_machine* described,

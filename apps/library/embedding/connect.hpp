@@ -44,7 +44,7 @@ inline typed_client<> connect(const std::filesystem::path& config_file, const co
   return {connect_backend(config_file, nullptr, options), nullptr};
 }
 
-/// The same, with the cluster in code. One running member with all roles suffices in its list. Provisional: this may change in a
+/// The same, with the cluster in code. One running member suffices, in `nodes` or in `seeds`. Provisional: this may change in a
 /// minor release.
 template <std::same_as<cluster_options> Options, class State>
 typed_client<State> connect(const Options& listed, const machine<State>& described, const connect_options& options = {}) {

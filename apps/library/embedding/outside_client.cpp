@@ -49,7 +49,8 @@ private:
 class outside_client {
 public:
   outside_client(const cluster& config, const basic_machine* described, const connect_options& options,
-                 std::function<void(const caf::error&)> on_outcome, std::function<void(bool)> on_contact)
+                 std::function<void(const caf::error&)> on_outcome, std::function<void(bool)> on_contact,
+                 std::function<std::vector<std::string>()> present_secrets)
     : log_{logger_or_none(options.logger)} {
     if (config.group) {
       auto loggers = std::make_shared<named_loggers>(log_);
@@ -63,9 +64,9 @@ public:
       calls->set_final_error(why);
       caf::anon_send_exit(to, caf::exit_reason::user_shutdown);
     };
-    finder_ =
-      spawn_replica_finder(system_, {config, described ? described->name() : "", described ? described->layout() : "", caller_,
-                                     log_, bounded(options.timeout), give_up, std::move(on_outcome), std::move(on_contact)});
+    finder_ = spawn_replica_finder(system_, {config, described ? described->name() : "", described ? described->layout() : "",
+                                             caller_, log_, bounded(options.timeout), give_up, std::move(on_outcome),
+                                             std::move(on_contact), std::move(present_secrets)});
   }
 
   ~outside_client() {
@@ -103,12 +104,14 @@ void destroy_outside_loop(outside_client* ended) {
 std::shared_ptr<call_backend> start_outside_client(const cluster& config, const basic_machine* described,
                                                    const connect_options& options,
                                                    std::function<void(const caf::error&)> on_outcome,
-                                                   std::function<void(bool)> on_contact) try {
+                                                   std::function<void(bool)> on_contact,
+                                                   std::function<std::vector<std::string>()> present_secrets) try {
   std::shared_ptr<outside_client> started;
   run_in_own_thread([&] {
     probe_threads();
-    started = {new outside_client{config, described, options, std::move(on_outcome), std::move(on_contact)},
-               destroy_outside_loop};
+    started = {
+      new outside_client{config, described, options, std::move(on_outcome), std::move(on_contact), std::move(present_secrets)},
+      destroy_outside_loop};
   });
   return {started, started->queue.get()};
 } catch (const std::runtime_error&) {

@@ -13,6 +13,7 @@ namespace synod {
 std::shared_ptr<call_backend> start_outside_client(const cluster& config, const basic_machine* described,
                                                    const connect_options& options,
                                                    std::function<void(const caf::error&)> on_outcome = {},
-                                                   std::function<void(bool)> on_contact = {});
+                                                   std::function<void(bool)> on_contact = {},
+                                                   std::function<std::vector<std::string>()> present_secrets = {});
 
 } // namespace synod

@@ -22,6 +22,9 @@ public:
   replica_finder(caf::actor_config& config, std::shared_ptr<const replica_finder_options> options)
     : event_based_actor{config}, options_{std::move(options)}, keys_{std::make_shared<cluster_keys>(options_->config)} {
     use_file(options_->config);
+    for (auto& node : options_->config.nodes_and_seeds())
+      if (node.name.empty())
+        add({}, node.address).is_in_file = true;
   }
 
   caf::behavior make_behavior() override {
@@ -52,20 +55,21 @@ private:
   static constexpr std::chrono::seconds hello_timeout{5};
 
   struct target {
-    std::string name;
+    std::string name; // empty for a seed, which only names the members
     endpoint address;
     node_id number; // identifies the target for the client
     connector_actor connector;
     bool is_in_file = false;
     bool is_busy = false;
     bool is_replaced = false;
+    uint64_t next_tick = 0;       // of a seed
     bool answers = false;         // the latest request on the present link
     caf::strong_actor_ptr node{}; // null while disconnected
     caf::error problem = runtime_failure("it does not answer");
   };
 
   target& add(const std::string& name, const endpoint& address) {
-    auto key = to_string(address);
+    auto key = (name.empty() ? "seed " : "") + to_string(address);
     if (!targets_.contains(key))
       targets_.emplace(key, target{name, address, ++last_number_, spawn_connector(system(), keys_, {})});
     return targets_.at(key);
@@ -103,14 +107,23 @@ private:
       options_->on_contact(is_connected);
     if (asks_all && !is_connected && !options_->config.path.empty())
       read_file_again();
-    if (auto& file = options_->config.secret_file; asks_all && !file.empty())
+    if (asks_all && options_->present_secrets && keys_->are_secret())
+      keys_->replace(options_->present_secrets());
+    else if (auto& file = options_->config.secret_file; asks_all && !file.empty())
       if (auto secrets = read_secrets(file)) // The operator may change the secret.
         keys_->replace(*secrets);
+    // A seed may lead to a connected node, and a second link to a process would close the first one.
+    auto has_link = std::ranges::any_of(targets_, [](auto& entry) { return entry.second.node != nullptr; });
     for (auto& [key, to] : targets_)
-      if ((!to.node || asks_all) && (ticks_ > 1 || is_tried_first(to)) && !std::exchange(to.is_busy, true))
-        request(to.connector, caf::infinite, caf::connect_atom::value, to.address.host, to.address.port)
-          .then([this, key = key](const caf::strong_actor_ptr& node) { ask_for_hello(key, node); },
-                [this, key = key](const caf::error& why) { on_failure(key, why); });
+      if (to.name.empty() ? !has_link && ticks_ >= to.next_tick : (!to.node || asks_all) && (ticks_ > 1 || is_tried_first(to)))
+        dial(key, to);
+  }
+
+  void dial(const std::string& key, target& to) {
+    if (!std::exchange(to.is_busy, true))
+      request(to.connector, caf::infinite, caf::connect_atom::value, to.address.host, to.address.port)
+        .then([this, key](const caf::strong_actor_ptr& node) { ask_for_hello(key, node); },
+              [this, key](const caf::error& why) { on_failure(key, why); });
   }
 
   void ask_for_hello(const std::string& key, const caf::strong_actor_ptr& node) {
@@ -135,6 +148,9 @@ private:
       return on_replaced(key);
     auto& to = targets_.at(key);
     to.is_busy = false;
+    auto members = configurations_of(hello.getConfigurations());
+    if (to.name.empty())
+      return on_seed(to, node, members);
     to.answers = true;
     if (std::exchange(to.node, node) != node) {
       monitor(node);
@@ -143,9 +159,20 @@ private:
         caf::anon_send(options_->client, peer{to.number, role, node});
     }
     report_outcome();
-    if (auto members = configurations_of(hello.getConfigurations());
-        !members.empty() && members.latest().number() >= configuration_)
+    if (!members.empty() && members.latest().number() >= configuration_)
       learn(members.latest());
+  }
+
+  /// The seed then pauses, because its next link might close that of a member which is still connecting.
+  void on_seed(target& seed, const caf::strong_actor_ptr& node, const configurations& members) {
+    remote_link::close_of(node);
+    seed.problem = runtime_failure("it has named the members");
+    seed.next_tick = ticks_ + ticks_per_hello;
+    if (!members.empty() && members.latest().number() >= configuration_)
+      learn(members.latest());
+    for (auto& [key, to] : targets_)
+      if (!to.name.empty() && !to.node)
+        dial(key, to);
   }
 
   /// The client's session must never reach another cluster, where its id may belong to another client.
@@ -184,7 +211,7 @@ private:
     auto& to = targets_.at(key);
     to.is_busy = to.answers = false;
     if (text_of(std::exchange(to.problem, problem)) != text_of(problem))
-      options_->log->warn("cannot use node {0} at {1}: {2}; retrying; peer={0}", to.name, key, text_of(problem));
+      options_->log->warn("cannot use {}: {}; retrying; peer={}", label_of(to.name, to.address), text_of(problem), to.name);
     report_outcome();
   }
 
@@ -207,7 +234,7 @@ private:
     for (auto& [key, to] : targets_) {
       if (to.node)
         return std::exchange(on_outcome_, {})(caf::none);
-      text += fmt::format("; node {} at {}: {}", to.name, key, text_of(to.problem));
+      text += fmt::format("; {}: {}", label_of(to.name, to.address), text_of(to.problem));
       all_refuse &= to.problem == caf::sec::invalid_argument;
     }
     if (all_refuse || has_timed_out_)

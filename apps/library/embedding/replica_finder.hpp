@@ -22,13 +22,15 @@ struct replica_finder_options {
   std::function<void(const caf::error& problem)> on_outcome;
   /// Gets whether some replica answers, four times a second in the loop. May be empty.
   std::function<void(bool is_connected)> on_contact;
+  /// Asked every five seconds in the loop, instead of the secret file. May be empty.
+  std::function<std::vector<std::string>()> present_secrets;
 };
 
 /// Spawns an actor that connects to each node with a replica, and reconnects after a loss. A node passes the client's messages on
 /// to its replica. The actor also asks the nodes for their members, so that it finds nodes that the cluster file lacks.
 /// While no replica answers, it reads the file again every five seconds, because all members may have changed.
 ///
-/// Bound: one link and one thread for each replica of the cluster file and of the latest configuration.
+/// Bound: one link and one thread for each replica of the cluster file and of the latest configuration, and for each seed.
 caf::actor spawn_replica_finder(caf::actor_system& system, replica_finder_options options);
 
 } // namespace synod

@@ -54,7 +54,7 @@ private:
       return reply_after(duration{0}, asked, unreachable);
     if (!context_.net->passes(own_.index(), target->index()) || target->is_paused())
       return reply_after(target->is_paused() ? handshake_limit : connect_limit, asked, unreachable);
-    if (target->node_name() != expected_)
+    if (!expected_.empty() && target->node_name() != expected_)
       return reply_after(duration{0}, asked, caf::make_message(invalid_input("it is node '" + target->node_name() + "'")));
     where_ = asked.where;
     other_ = context_.net->connect(own_.index(), target->index(), target->roles().back().handle);
