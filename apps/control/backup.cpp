@@ -2,9 +2,9 @@
 
 #include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/apps/control/each_group.hpp"
-#include "synod/apps/control/group_paths.hpp"
 #include "synod/apps/control/table.hpp"
 #include "synod/apps/library/admin/status_request.hpp"
+#include "synod/apps/library/restore/group_paths.hpp"
 
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/health/cluster_status.hpp"
@@ -146,18 +146,12 @@ caf::error check_new_name(const std::filesystem::path& to, const char* if_existi
   return *exists ? runtime_failure(to.string() + ": " + if_existing) : caf::error{};
 }
 
-/// Verifies the downloaded temporary file, and renames or prints it. Sets `description`.
-fetch_result finish(disk& files, unfinished_file& temporary, const std::filesystem::path& to, terminal_progress& shown,
-                    snapshot_description& description) {
-  auto path = temporary.flush();
-  if (!path)
-    return {synod::text_of(path.error()), true};
-  auto checked = check_backup(files, *path, shown);
-  if (!checked)
-    return {"the downloaded snapshot is damaged: " + synod::text_of(checked.error())};
-  description = *checked;
-  if (to == standard_output)
-    return print_and_discard(temporary, *path, checked->info.bytes);
+/// Renames or prints the verified temporary file.
+fetch_result finish(unfinished_file& temporary, const std::filesystem::path& to, uint64_t bytes) {
+  if (to == standard_output) {
+    auto path = temporary.flush();
+    return path ? print_and_discard(temporary, *path, bytes) : fetch_result{synod::text_of(path.error()), true};
+  }
   if (auto problem = check_new_name(to, "was created by another process during the backup"))
     return {synod::text_of(problem), true};
   if (auto failure = temporary.finish())
@@ -192,15 +186,14 @@ caf::expected<written_backup> write_backup(const cluster& file, const std::strin
   std::string problems;
   for (auto& source : from) {
     unfinished_file unfinished{files, download_path(to), suffix.c_str()};
-    if (auto problem = unfinished.append({})) // Detects an unwritable file before a replica creates a snapshot.
-      return runtime_failure(synod::text_of(problem));
     node_connection node{self, file, source.node.address};
     fetch_options how{rate, [&](auto& activity) { shown.show("node " + source.node.name + ": " + activity); },
-                      shown.of("copying from node " + source.node.name)};
-    auto end = node.problem() ? fetch_result{synod::text_of(node.problem())} : fetch_snapshot(node, unfinished, how);
+                      shown.of("copying from node " + source.node.name), shown.of("verifying the backup")};
+    auto end = node.problem() ? fetch_result{synod::text_of(node.problem())} : fetch_backup(node, files, unfinished, how);
     shown.clear();
+    written.description = end.description;
     if (!end.problem)
-      end = finish(files, unfinished, to, shown, written.description);
+      end = finish(unfinished, to, end.description.info.bytes);
     if (!end.problem)
       return written;
     unfinished.discard();

@@ -280,6 +280,8 @@ int change_members(const cluster& file, const std::string& only, schema::Change:
 }
 
 int move_leader(const cluster& file, const std::string& to, bool json) {
+  if (to.empty())
+    return print_result(step_down(file, {}, {leader_limit}), json);
   system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor self{system};

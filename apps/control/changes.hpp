@@ -24,7 +24,7 @@ std::optional<std::string> why_not_init_groups(const cluster& file, std::chrono:
 /// result. Returns the exit status. For `apply`, this function fills in the nodes.
 int change_members(const cluster& file, const std::string& only, schema::Change::Reader goal, bool json);
 
-/// Makes the leader of node `to` the active leader. Returns the exit status.
+/// Makes the leader of node `to` the active leader, or any other one if `to` is empty. Returns the exit status.
 int move_leader(const cluster& file, const std::string& to, bool json);
 
 /// Returns whether SIGINT or SIGTERM has arrived since `change_members` has started to wait.

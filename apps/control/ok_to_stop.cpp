@@ -2,11 +2,10 @@
 
 #include "synod/apps/control/each_group.hpp"
 #include "synod/apps/control/table.hpp"
-#include "synod/apps/library/admin/status_request.hpp"
+#include "synod/apps/library/admin/stop_verdict.hpp"
 
 #include "synod/actors/node/config/credentials.hpp"
 #include "synod/actors/node/config/groups.hpp"
-#include "synod/actors/node/health/ok_to_stop.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/apps/library/command_line/command_line.hpp"
 
@@ -22,22 +21,6 @@ namespace synod::ctl {
 
 namespace {
 
-/// Returns why the cluster needs this node even while all others are healthy, or `nullopt` if it does not.
-std::optional<std::string> why_always_needed(const std::string& name, const std::vector<node_report>& reports,
-                                             const std::set<std::string>& with_ports) {
-  std::vector<std::string> needed{"acceptor", "leader", "replica"};
-  needed.insert(needed.end(), with_ports.begin(), with_ports.end());
-  for (auto& role : needed) {
-    auto has_role = [&](auto& report) { return report.node.has(role); };
-    auto count = std::count_if(reports.begin(), reports.end(), has_role);
-    if (count < (role == "acceptor" ? 3 : 2)
-        && std::any_of(
-          reports.begin(), reports.end(), [&](auto& report) { return report.node.name == name && has_role(report); }))
-      return "the cluster has no spare " + role + ", so waiting does not help";
-  }
-  return std::nullopt;
-}
-
 /// Returns why a node of this release would not start with this host's users file, or `nullopt`. The running node may have an
 /// earlier release, which accepts more.
 std::optional<std::string> check_users_file(const cluster& file, const registry& known, const std::string& name) {
@@ -50,28 +33,6 @@ std::optional<std::string> check_users_file(const cluster& file, const registry&
   }
   auto users = read_users(file.users_file, deniable_commands(file, known));
   return users ? std::nullopt : std::optional{"it would not start again with this users-file: " + text_of(users.error())};
-}
-
-struct stop_verdict {
-  std::optional<unsigned> group;
-  bool has_node = false;
-  std::optional<std::string> refusal{};
-  bool is_lasting = false;
-};
-
-stop_verdict ask_about_stop(const cluster& config, const std::string& name, const std::optional<std::string>& bad_file) {
-  if (bad_file && config.find(name))
-    return {config.group, true, bad_file, true};
-  auto reports = ask_nodes(config, {});
-  if (!config.find(name) && std::ranges::none_of(reports, [&](auto& report) { return report.node.name == name; }))
-    return {config.group};
-  std::vector<message<schema::NodeStatus>> reached;
-  for (auto& report : reports)
-    if (report.status)
-      reached.push_back(report.status);
-  auto refusal = why_not_stop(name, reached);
-  auto lasting = refusal ? why_always_needed(name, reports, client_roles(reached)) : std::nullopt;
-  return {config.group, true, lasting ? *refusal + "; " + *lasting : refusal, lasting.has_value()};
 }
 
 /// Returns an empty string if the node may stop.
@@ -104,7 +65,9 @@ int ok_to_stop(const registry& known, const cluster& file, const std::string& na
   std::vector<stop_verdict> verdicts;
   std::string refusal;
   for (;; std::this_thread::sleep_for(pause)) {
-    verdicts = ask_each(groups, [&](const cluster& group) { return ask_about_stop(group, name, bad_file); });
+    verdicts = ask_each(groups, [&](const cluster& group) {
+      return bad_file && group.find(name) ? stop_verdict{group.group, true, bad_file, true} : ask_about_stop(group, name);
+    });
     std::erase_if(verdicts, [](auto& verdict) { return !verdict.has_node; });
     if (verdicts.empty())
       return bad_arguments("unknown node '" + name + "'");

@@ -2,20 +2,12 @@
 
 #include "synod/apps/control/table.hpp"
 
-#include "synod/actors/node/config/groups.hpp"
-#include "synod/actors/node/storage/data_directory.hpp"
-#include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/role/diagnostics/error_text.hpp"
-#include "synod/actors/role/hosting/system_random.hpp"
-#include "synod/apps/library/admin/node_connection.hpp"
 #include "synod/apps/library/command_line/command_line.hpp"
 #include "synod/apps/library/command_line/terminal_progress.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
-#include <spdlog/fmt/ranges.h>
 
-#include <deque>
 #include <iostream>
 
 namespace synod::ctl {
@@ -23,17 +15,6 @@ namespace synod::ctl {
 namespace fs = std::filesystem;
 
 namespace {
-
-struct local_tools {
-  explicit local_tools(const registry& all) : known{all} {}
-
-  const registry& known;
-  local_disk files;
-  terminal_progress shown;
-  std::deque<directory_lock> locks;
-  restore_tools tools{known, files, system_random, [this](const std::string& label) { return shown.of(label); },
-                      [this](const fs::path& directory) { return locks.emplace_back().acquire(directory); }};
-};
 
 void print_created(const fs::path& directory, const cluster& file, const std::string& source) {
   std::cout << fmt::format("{}: node {} of cluster '{}' was restored from {}\n", directory.string(), file.bootstrap_node().name,
@@ -47,7 +28,7 @@ void print_created(const fs::path& directory, const cluster& file, const std::st
 }
 
 /// Prints what an operator must know before using the new cluster.
-void print_report(const survivor_report& report, bool past_gaps, bool fails_slots) {
+void print_report(const restore_report& report, bool past_gaps, bool fails_slots) {
   if (report.snapshot.empty())
     std::cout << "no snapshot: only the logs are restored\n";
   else
@@ -83,7 +64,7 @@ void print_report(const survivor_report& report, bool past_gaps, bool fails_slot
     << " Writes that were never acknowledged may be present." << std::endl;
 }
 
-nlohmann::json json_of(const survivor_report& report) {
+nlohmann::json json_of(const restore_report& report) {
   auto gaps = nlohmann::json::array();
   for (auto& gap : report.gaps)
     gaps.push_back(
@@ -101,78 +82,41 @@ nlohmann::json json_of(const survivor_report& report) {
           {"warnings", report.warnings}};
 }
 
-bool is_within(const fs::path& path, const fs::path& parent) {
-  std::error_code none;
-  auto relative = fs::weakly_canonical(path, none).lexically_relative(fs::weakly_canonical(parent, none));
-  return !relative.empty() && *relative.begin() != "..";
-}
-
 } // namespace
 
-int restore_backup(const registry& known, const cluster& file, const fs::path& backup, const fs::path& directory, bool json) try {
-  local_tools local{known};
-  auto restored = restore_from_backup(local.tools, file, backup, directory);
-  local.shown.clear();
-  auto& info = restored.info;
-  if (hash_slot_range::of_cluster(restored.origin.cluster) != hash_slot_range::of_cluster(file.name))
-    print_warning(fmt::format("'{}' also has the foreign keys of other groups, because the backup is of '{}'; delete them with a "
-                              "command of the application, or sums over all groups count them several times",
-                              file.name, restored.origin.cluster));
-  if (restored.version != restored.old_version)
-    print_warning(
-      fmt::format("the backup has version {}, and the new cluster has version {}{}{}. To keep the version, set "
-                  "replica.hold-version, and restore into an empty directory again",
-                  to_string(restored.old_version), to_string(restored.version),
-                  restored.changes.empty() ? "" : ", in which these results change: ", fmt::join(restored.changes, "; ")));
-  if (json)
-    std::cout << json_text(nlohmann::json{{"node", file.bootstrap_node().name},
-                                          {"directory", directory.string()},
-                                          {"slot_out", info.slot_out},
-                                          {"changed_results", restored.changes}})
-              << std::endl;
-  else
-    print_created(
-      directory, file,
-      fmt::format("backup {:016x} of cluster '{}', every slot below {}", info.token, restored.origin.cluster, info.slot_out));
-  return exit_status::clean;
-} catch (const start_error& why) {
-  return failure(why.what());
-}
-
-int restore_survivors(const registry& known, const cluster& file, const survivor_options& options, const fs::path& directory,
-                      bool json) {
-  for (auto& source : options.directories) {
-    if (is_within(directory, source))
-      return failure(directory.string() + ": is within " + source.string() + ", which must not change");
-    std::error_code none;
-    if (std::ranges::count_if(options.directories, [&](auto& other) { return fs::equivalent(source, other, none); }) > 1)
-      return bad_arguments(source.string() + ": is named twice");
-  }
-  local_tools local{known};
+int restore(const registry& known, const cluster& file, const std::string& node, const std::vector<std::string>& paths,
+            const restore_options& options, bool json) {
+  auto& first = file.bootstrap_node().name;
+  if (!node.empty() && node != first)
+    return bad_arguments("restore creates only node '" + first
+                         + "', the first of the cluster file; the other nodes get the data from it, with synod-ctl apply");
+  std::optional<local_restore> planned;
+  terminal_progress shown;
   nlohmann::json summary;
-  std::optional<std::string> refusal;
+  auto show = [&](const restore_report& report) {
+    shown.clear();
+    std::ranges::for_each(report.warnings, print_warning);
+    if (!report.backup.empty())
+      summary = {{"slot_out", report.slot_out}, {"changed_results", report.changed_results}};
+    else if (summary = json_of(report); !json)
+      print_report(report, options.past_gaps, !options.fail_slots.empty());
+  };
   try {
-    synod::restore_survivors(local.tools, file, options, directory, [&](const survivor_report& report) {
-      local.shown.clear();
-      for (auto& warning : report.warnings)
-        std::cerr << "warning: " << warning << std::endl;
-      summary = json_of(report);
-      if (!json)
-        print_report(report, options.past_gaps, !options.failed_slots.empty());
-    });
+    planned.emplace(file, std::vector<fs::path>{paths.begin(), paths.end() - 1}, paths.back(), options);
+    auto report = planned->run(known, show, [&](const std::string& label) { return shown.of(label); });
+    if (shown.clear(); !report.backup.empty())
+      show(report);
+    summary.update({{"node", first}, {"directory", planned->target().string()}});
+    if (json)
+      std::cout << json_text(summary) << std::endl;
+    else
+      print_created(planned->target(), file, report.backup.empty() ? "surviving data" : report.backup);
+    return exit_status::clean;
   } catch (const start_error& why) {
-    refusal = why.what();
+    if (shown.clear(); json && !summary.is_null()) // A program needs the gaps that have stopped the restore.
+      std::cout << json_text(summary) << std::endl;
+    return planned ? failure(why.what()) : report_error(why);
   }
-  local.shown.clear();
-  if (!refusal)
-    summary.update({{"node", file.bootstrap_node().name}, {"directory", directory.string()}});
-  if (json && !summary.is_null()) // A program needs the gaps that have stopped the restore.
-    std::cout << json_text(summary) << std::endl;
-  if (refusal)
-    return failure(*refusal);
-  if (!json)
-    print_created(directory, file, "surviving data");
-  return exit_status::clean;
 }
 
 } // namespace synod::ctl

@@ -1,18 +1,13 @@
 // synod-ctl restore.
 #pragma once
 
-#include "synod/actors/role/definition.hpp"
-#include "synod/actors/role/registry.hpp"
-#include "synod/apps/library/restore/survivors.hpp"
+#include "synod/apps/library/restore/local_restore.hpp"
 
 namespace synod::ctl {
 
-// These functions run the restores of apps/library/restore/ on the local disk. They print the result and return the exit status.
-
-int restore_backup(const registry& known, const cluster& file, const std::filesystem::path& backup,
-                   const std::filesystem::path& directory, bool json);
-
-int restore_survivors(const registry& known, const cluster& file, const survivor_options& options,
-                      const std::filesystem::path& directory, bool json);
+/// Restores the first node of `file`, prints the result, and returns the exit status. `paths` has a backup or data directories,
+/// and then the directory to create. `node` is empty, or must name that node.
+int restore(const registry& known, const cluster& file, const std::string& node, const std::vector<std::string>& paths,
+            const restore_options& options, bool json);
 
 } // namespace synod::ctl

@@ -1,18 +1,17 @@
 #include "synod/apps/control/run_control.hpp"
 
-#include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/apps/control/backup.hpp"
 #include "synod/apps/control/changes.hpp"
 #include "synod/apps/control/compare.hpp"
 #include "synod/apps/control/each_group.hpp"
 #include "synod/apps/control/explain.hpp"
-#include "synod/apps/control/group_paths.hpp"
 #include "synod/apps/control/ok_to_stop.hpp"
 #include "synod/apps/control/restore.hpp"
 #include "synod/apps/control/secrets.hpp"
 #include "synod/apps/control/status.hpp"
 #include "synod/apps/control/table.hpp"
 #include "synod/apps/library/admin/status_request.hpp"
+#include "synod/apps/library/restore/group_paths.hpp"
 #include "synod/apps/store/import/import.hpp"
 
 #include "synod/actors/node/config/cluster_file.hpp"
@@ -120,7 +119,7 @@ int verify_path(const synod::registry& known, const std::string& path, std::opti
   auto verify_one = [&](const std::filesystem::path& one) {
     return std::filesystem::is_regular_file(one, none) ? synod::ctl::verify_backup(one, json) : show_directory(known, one, json);
   };
-  auto parts = synod::ctl::parts_of_groups(path);
+  auto parts = synod::parts_of_groups(path);
   if (parts.empty())
     return verify_one(path);
   if (group)
@@ -131,49 +130,15 @@ int verify_path(const synod::registry& known, const std::string& path, std::opti
     groups.push_back(number);
   auto worst =
     synod::ctl::run_for_each(groups, json, [&, next = parts.begin()](unsigned) mutable { return verify_one(next++->second); });
-  auto missing = synod::ctl::find_missing_backup(parts);
+  auto missing = synod::find_missing_backup(parts);
   return missing ? std::max(worst, synod::failure(*missing)) : worst;
-}
-
-/// `paths`: a backup or data directories, then the directory to create. For a group, each may also be the directory above.
-int restore_from(const synod::registry& known, const synod::cluster& config, const std::string& node,
-                 std::vector<std::string> paths, synod::survivor_options& options, bool json) {
-  for (auto& path : paths) {
-    auto resolved = (&path == &paths.back() ? synod::ctl::restore_target : synod::ctl::restore_source)(config, path);
-    if (!resolved)
-      return synod::report_error(resolved.error());
-    path = resolved->string();
-  }
-  auto& first = config.bootstrap_node();
-  if (!node.empty() && node != first.name)
-    return synod::bad_arguments("restore creates only node '" + first.name
-                                + "', the first of the cluster file; the other nodes "
-                                  "get the data from it, with synod-ctl apply");
-  for (auto* role : {"acceptor", "leader", "replica"})
-    if (!first.has(role))
-      return synod::bad_arguments("node '" + first.name + "' has no role " + role
-                                  + ": for a restore, the first node of the cluster file needs it");
-  options.directories.assign(paths.begin(), paths.end() - 1);
-  auto source_type = synod::type_of_path(options.directories.front());
-  if (!source_type)
-    return synod::report_error(source_type.error());
-  if (*source_type != std::filesystem::file_type::directory) {
-    if (options.past_gaps || !options.failed_slots.empty())
-      return synod::bad_arguments(options.directories.front().string()
-                                  + ": is not a data directory; --fail-slot and --past-gaps need logs, which a backup lacks");
-    if (options.directories.size() > 1)
-      return synod::bad_arguments(options.directories.front().string()
-                                  + ": is not a data directory, and restore takes one backup at a time");
-    return synod::ctl::restore_backup(known, config, options.directories.front(), paths.back(), json);
-  }
-  return synod::ctl::restore_survivors(known, config, options, paths.back(), json);
 }
 
 /// Restores each group whose first node is `node`, or all groups if that is empty. Checks the paths of all groups first.
 int restore_groups(const synod::registry& known, const synod::cluster& file, const std::string& node,
-                   const std::vector<std::string>& paths, synod::survivor_options& options, bool json) {
+                   const std::vector<std::string>& paths, const synod::restore_options& options, bool json) {
   using namespace synod::ctl;
-  if (!options.failed_slots.empty())
+  if (!options.fail_slots.empty())
     return synod::bad_arguments("--fail-slot applies to one group: select it with --group");
   std::map<std::string, std::vector<unsigned>> by_node;
   for (auto group : all_groups(file))
@@ -186,7 +151,9 @@ int restore_groups(const synod::registry& known, const synod::cluster& file, con
   if (!own)
     return synod::bad_arguments(
       fmt::format("each group is restored on its first node: run restore {}", fmt::join(others, "; and ")));
-  auto is_done = [&](unsigned group) { return is_unused_restore(directory_of(synod::group_of(file, group), paths.back())); };
+  auto is_done = [&](unsigned group) {
+    return synod::is_unused_restore(directory_of(synod::group_of(file, group), paths.back()));
+  };
   if (auto& groups = own.mapped(); !std::ranges::all_of(groups, is_done)) // An earlier run was interrupted.
     std::erase_if(groups, [&](unsigned group) {
       if (is_done(group))
@@ -202,7 +169,7 @@ int restore_groups(const synod::registry& known, const synod::cluster& file, con
                                why.is_bad_input()};
     }
   auto worst = run_for_each(own.mapped(), json, [&](unsigned group) {
-    return restore_from(known, synod::group_of(file, group), node, resolved.at(group), options, json);
+    return synod::ctl::restore(known, synod::group_of(file, group), node, resolved.at(group), options, json);
   });
   if (worst != synod::exit_status::clean)
     return synod::failure("some groups were not restored; repeat the command, and do not run init");
@@ -334,11 +301,11 @@ int run(const synod::registry& known, int argc, char** argv) {
     ->type_name("PATH")
     ->required()
     ->expected(-1);
-  synod::survivor_options survivors;
+  synod::restore_options survivors;
   restore->add_flag("--past-gaps", survivors.past_gaps,
                     "With surviving data directories: continue after lost slots, lost commands and damage");
   restore
-    ->add_option("--fail-slot", survivors.failed_slots,
+    ->add_option("--fail-slot", survivors.fail_slots,
                  "With surviving data directories: the commands of this slot count as failed, except those before one that has "
                  "stopped a replica; may be repeated")
     ->allow_extra_args(false)
@@ -350,7 +317,9 @@ int run(const synod::registry& known, int argc, char** argv) {
   bool is_dry_run = false;
   apply->add_flag("--dry-run", is_dry_run, "Only prints the changes");
   auto* remove = app.add_subcommand("remove-node", "Removes a member, and waits until its host may be destroyed");
-  auto* lead = app.add_subcommand("move-leader", "Makes the leader of the node NAME the active leader");
+  auto* lead =
+    app.add_subcommand("move-leader", "Makes the leader of the node NAME the active leader, or that of any other ready node");
+  lead->add_option("NAME", name, "The name of the node");
   auto* spare =
     app.add_subcommand("ok-to-stop", "Says whether the cluster can spare the node NAME now; exits with 1 if it cannot");
   int64_t wait_seconds = 0;
@@ -360,7 +329,7 @@ int run(const synod::registry& known, int argc, char** argv) {
     ->multi_option_policy(CLI::MultiOptionPolicy::TakeLast)
     ->check(CLI::Range(0, 86'400))
     ->option_text("[=SECONDS]");
-  for (auto* subcommand : {remove, lead, spare})
+  for (auto* subcommand : {remove, spare})
     subcommand->add_option("NAME", name, "The name of the node")->required();
   auto* raise = app.add_subcommand("raise-version", "Starts to use the newest version that all replicas support; afterwards no "
                                                     "node can go back to a release without that version");
@@ -411,7 +380,7 @@ int run(const synod::registry& known, int argc, char** argv) {
     return synod::bad_arguments("restore: expected a backup or data directories, and the directory to create");
   if (restore->parsed())
     return synod::has_groups(*config) ? restore_groups(known, *config, node, paths, survivors, json)
-                                      : restore_from(known, *config, node, paths, survivors, json);
+                                      : synod::ctl::restore(known, *config, node, paths, survivors, json);
   if (status->parsed())
     return show_status(*config, node, json, with_tables);
   if (explain->parsed())
@@ -439,8 +408,7 @@ int run(const synod::registry& known, int argc, char** argv) {
   };
   if (!synod::has_groups(*config))
     return run_in(*config);
-  auto groups =
-    remove->parsed() || lead->parsed() ? groups_with(*config, name, remove->parsed()) : synod::ctl::all_groups(*config);
+  auto groups = !name.empty() ? groups_with(*config, name, remove->parsed()) : synod::ctl::all_groups(*config);
   if (groups.empty())
     return synod::bad_arguments("unknown node '" + name + "'");
   return synod::ctl::run_for_each(groups, json, [&](unsigned number) { return run_in(synod::group_of(*config, number)); });

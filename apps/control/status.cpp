@@ -203,21 +203,8 @@ constexpr const char* legend =
   "durable below: all lower slots are in two snapshots of the replica; first kept slot: all lower slots were truncated;\n"
   "memory: resident size of the node's process.\n";
 
-bool serves_clients(const node_report& report) {
-  if (!report.status)
-    return false;
-  for (auto role : report.status->getClientRoles())
-    if (report.node.has(role.cStr()))
-      return true;
-  return report.node.has("replica");
-}
-
 bool any_server(reports_ref reports, auto test) {
   return std::ranges::any_of(reports, [&](auto& report) { return serves_clients(report) && test(report.status->getHealth()); });
-}
-
-bool can_serve(reports_ref reports) {
-  return any_server(reports, [](auto health) { return health.getNoReads().size() == 0; });
 }
 
 bool is_reliable(const node_report& report) {
@@ -285,23 +272,6 @@ std::string summary_table(reports_ref reports) {
 }
 
 } // namespace
-
-std::vector<cluster_problem> status_problems(reports_ref reports, uint64_t window, bool covers_all_nodes) {
-  auto all = problems_of(reports, window, covers_all_nodes);
-  auto server = std::ranges::find_if(reports, serves_clients);
-  if (all.empty() && covers_all_nodes && server != reports.end() && !can_serve(reports))
-    all.push_back({"not-serving", "",
-                   fmt::format("no node is ready for clients (node {}: {}); check the logs if this lasts", server->node.name,
-                               server->status->getHealth().getNoReads().cStr())});
-  auto is_starting = [](auto& report) {
-    return report.status->getUptimeMs() < connected_after_ms && !why_unready(report.status->getHealth()).empty();
-  };
-  if (auto starting = std::ranges::find_if(reports, is_starting); all.empty() && starting != reports.end())
-    all.push_back({"not-serving", starting->node.name,
-                   fmt::format("node {} has just started, and is not ready ({}); check its log if this lasts",
-                               starting->node.name, why_unready(starting->status->getHealth()))});
-  return all;
-}
 
 nlohmann::json status_json(reports_ref reports, uint64_t window, bool covers_all_nodes) {
   auto all = nlohmann::json::array();

@@ -12,11 +12,6 @@
 
 namespace synod::ctl {
 
-/// Returns the result of `problems_of`. If that is empty although no node serves clients, or although a node that has just
-/// started is unready, returns the problem "not-serving".
-std::vector<cluster_problem> status_problems(const std::vector<node_report>& reports, uint64_t window,
-                                             bool covers_all_nodes = true);
-
 /// Returns the status and the problems of each node as JSON.
 nlohmann::json status_json(const std::vector<node_report>& reports, uint64_t window, bool covers_all_nodes = true);
 

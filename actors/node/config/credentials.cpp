@@ -174,6 +174,13 @@ caf::expected<std::string> credentials::load_secrets() {
   return secret_ids();
 }
 
+void credentials::replace_secrets(const std::vector<std::string>& secrets) {
+  std::lock_guard guard{mutex_};
+  keys_->replace(secrets);
+  sources_.front().id = secret_ids();
+  log_->info("the secrets were replaced: id={}", sources_.front().id);
+}
+
 std::string credentials::secret_ids() const {
   std::string ids;
   for (auto& id : keys_->ids())

@@ -52,6 +52,9 @@ public:
   /// Makes the polling thread reload all files now.
   void request_reload();
 
+  /// For secrets that a program has given. `secrets` must not be empty. Safe from any thread.
+  void replace_secrets(const std::vector<std::string>& secrets);
+
   std::shared_ptr<const cluster_keys> keys() const { return keys_; }
   /// Returns the present users, or null if the cluster has no users file.
   std::shared_ptr<const user_table> users() const;
@@ -85,6 +88,7 @@ private:
   std::shared_ptr<cluster_keys> keys_;
   std::set<std::string> commands_;
   mutable std::mutex mutex_; // for the following members; only the polling thread changes them, except for `is_requested_`
+  // and the id of a program's secrets
   std::vector<source> sources_;
   std::shared_ptr<const user_table> users_;
   tls_context client_tls_;

@@ -1,5 +1,7 @@
 #include "synod/actors/node/health/cluster_status.hpp"
 
+#include "synod/messages/facts.hpp"
+
 #include <spdlog/fmt/ranges.h>
 
 #include <algorithm>
@@ -254,6 +256,37 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
   add_member_problems(all, reports);
   mark_consequences(all);
   keep_first_wait(all, reports);
+  return all;
+}
+
+bool serves_clients(const node_report& report) {
+  if (!report.status)
+    return false;
+  for (auto role : report.status->getClientRoles())
+    if (report.node.has(role.cStr()))
+      return true;
+  return report.node.has("replica");
+}
+
+bool can_serve(reports_ref reports) {
+  return std::ranges::any_of(
+    reports, [](auto& report) { return serves_clients(report) && report.status->getHealth().getNoReads().size() == 0; });
+}
+
+std::vector<cluster_problem> status_problems(reports_ref reports, uint64_t window, bool covers_all_nodes) {
+  auto all = problems_of(reports, window, covers_all_nodes);
+  auto server = std::ranges::find_if(reports, serves_clients);
+  if (all.empty() && covers_all_nodes && server != reports.end() && !can_serve(reports))
+    all.push_back({"not-serving", "",
+                   fmt::format("no node is ready for clients (node {}: {}); check the logs if this lasts", server->node.name,
+                               server->status->getHealth().getNoReads().cStr())});
+  auto is_starting = [](auto& report) {
+    return report.status->getUptimeMs() < connected_after_ms && !why_unready(report.status->getHealth()).empty();
+  };
+  if (auto starting = std::ranges::find_if(reports, is_starting); all.empty() && starting != reports.end())
+    all.push_back({"not-serving", starting->node.name,
+                   fmt::format("node {} has just started, and is not ready ({}); check its log if this lasts",
+                               starting->node.name, why_unready(starting->status->getHealth()))});
   return all;
 }
 

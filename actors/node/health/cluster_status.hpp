@@ -18,6 +18,15 @@ constexpr uint64_t connected_after_ms = 5000;
 /// if `covers_all_nodes`.
 std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, bool covers_all_nodes = true);
 
+/// Returns the result of `problems_of`. If that is empty although no node serves clients, or although a node that has just
+/// started is unready, returns the problem "not-serving".
+std::vector<cluster_problem> status_problems(reports_ref reports, uint64_t window, bool covers_all_nodes = true);
+
+/// Returns whether the node answers, and has a replica or a role with a port.
+bool serves_clients(const node_report& report);
+/// Returns whether such a node serves reads.
+bool can_serve(reports_ref reports);
+
 /// Returns how many more nodes may fail, or `nullopt` if no node reaches a majority. Each node knows some weaknesses that the
 /// others do not, so the lowest number counts.
 std::optional<uint32_t> failures_tolerated(reports_ref reports);

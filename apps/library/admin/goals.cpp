@@ -6,6 +6,7 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
 #include "synod/apps/library/admin/status_request.hpp"
+#include "synod/messages/facts.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -207,6 +208,30 @@ goal_result take_leadership(node_connection& node, const std::string& name, cons
     }
     return {goal_result::late, fmt::format("the leader of node {} did not become active: {}", name, waits_for)};
   });
+}
+
+goal_result step_down(const cluster& file, const std::string& name, const goal_options& options) {
+  auto reports = ask_nodes(file, {});
+  auto active = std::ranges::find_if(reports, [](auto& report) { return report.leads() && !report.leader().getLacksMajority(); });
+  if (active == reports.end())
+    return {goal_result::refused, "no reachable leader is active with a majority"};
+  auto leading = active->node.name;
+  if (!name.empty() && name != leading)
+    return {goal_result::unnecessary, "node " + leading + " leads"};
+  std::erase_if(reports, [&](const node_report& report) {
+    return report.node.name == leading || !report.answers("leader") || !why_unready(report.status->getHealth(), true).empty();
+  });
+  std::ranges::stable_sort(reports, std::greater{}, [&](const node_report& report) {
+    return std::pair{report.node.name == file.preferred_leader(), report.replica().getSlotOut()};
+  });
+  system_config settings;
+  caf::actor_system system{settings};
+  caf::scoped_actor self{system};
+  goal_result result{goal_result::refused, "no other node with a leader is ready"};
+  for (auto next = reports.begin(); next != reports.end() && result.what == goal_result::refused; ++next)
+    if (node_connection successor{self, file, next->node.address}; !successor.problem())
+      result = take_leadership(successor, next->node.name, options);
+  return result;
 }
 
 } // namespace synod::ctl

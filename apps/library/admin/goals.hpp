@@ -10,7 +10,7 @@ namespace synod::ctl {
 struct goal_result {
   enum kind {
     reached,
-    unnecessary, ///< the cluster exists, and nothing was changed
+    unnecessary, ///< nothing was changed
     refused,
     unanswered, ///< the node may have acted on the request
     late,       ///< the time has passed, or the caller has cancelled; the goal may still be reached
@@ -32,6 +32,11 @@ struct goal_options {
 goal_result bootstrap(const cluster& file, const goal_options& options);
 /// Makes the leader of that node start elections until it leads, and a majority answers it. Blocks.
 goal_result take_leadership(node_connection& node, const std::string& name, const goal_options& options);
+
+/// Passes the leadership of the node `name`, or of any node if that is empty, to another ready node: the preferred one, or else
+/// the one that has performed most. The result is `unnecessary` if that node does not lead. Blocks, and uses an actor system of
+/// its own.
+goal_result step_down(const cluster& file, const std::string& name, const goal_options& options);
 
 bool has_roles(const node_report& report);
 /// Returns the error for the first unreachable node that a bootstrap needs, or an empty text.

@@ -150,8 +150,18 @@ private:
 
 } // namespace
 
-fetch_result fetch_snapshot(node_connection& from, unfinished_file& to, const fetch_options& options) {
-  return snapshot_fetch{from, to, options}.run();
+fetch_result fetch_backup(node_connection& from, disk& files, unfinished_file& to, const fetch_options& options) {
+  if (auto problem = to.append({})) // Detects an unwritable file before the replica takes a snapshot.
+    return {synod::text_of(problem), true};
+  if (auto fetched = snapshot_fetch{from, to, options}.run(); fetched.problem)
+    return fetched;
+  auto path = to.flush();
+  if (!path)
+    return {synod::text_of(path.error()), true};
+  auto head = describe_snapshot(files, *path);
+  if (auto whole = head ? check_snapshot(files, *path, {}, options.on_verified_bytes) : head.error(); !whole)
+    return {"the downloaded snapshot is damaged: " + synod::text_of(whole.error())};
+  return {.problem{}, .description = *head};
 }
 
 } // namespace synod::ctl

@@ -15,6 +15,7 @@
 #include "synod/apps/library/embedding/local_groups.hpp"
 #include "synod/apps/library/embedding/node.hpp"
 #include "synod/apps/library/embedding/node_groups.hpp"
+#include "synod/apps/library/embedding/restore.hpp"
 #include "synod/apps/library/embedding/run.hpp"
 #include "synod/apps/library/machine.hpp"
 #include "synod/apps/library/map.hpp"

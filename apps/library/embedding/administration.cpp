@@ -2,15 +2,18 @@
 
 #include "synod/actors/http/metrics_text.hpp"
 #include "synod/actors/node/config/config_files.hpp"
+#include "synod/actors/node/health/cluster_status.hpp"
 #include "synod/actors/node/members/change_requests.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
-#include "synod/actors/replica/snapshots/snapshot_file.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/system_errors.hpp"
 #include "synod/actors/role/hosting/system_random.hpp"
 #include "synod/actors/role/replica_lag.hpp"
+#include "synod/apps/library/admin/comparison.hpp"
 #include "synod/apps/library/admin/goals.hpp"
 #include "synod/apps/library/admin/snapshot_fetch.hpp"
+#include "synod/apps/library/admin/status_request.hpp"
+#include "synod/apps/library/admin/stop_verdict.hpp"
 #include "synod/apps/library/process/own_thread.hpp"
 #include "synod/messages/facts.hpp"
 
@@ -117,13 +120,25 @@ void with_own_links(const std::function<void(caf::scoped_actor&)>& use) {
   });
 }
 
-/// An operator may have changed the secret file since the start. The earlier secrets remain if it cannot be read.
-cluster with_present_secrets(cluster config) {
-  if (config.secret_file.empty())
-    return config;
-  if (auto secrets = read_secrets(config.secret_file))
-    config.secrets = std::move(*secrets);
+/// Returns the cluster with its present secrets. The earlier ones remain if the secret file cannot be read.
+cluster present_config(process& host) {
+  auto config = host.config();
+  config.secrets = host.secrets();
+  if (!config.secret_file.empty())
+    if (auto secrets = read_secrets(config.secret_file))
+      config.secrets = std::move(*secrets);
   return config;
+}
+
+/// Returns the result of `ask`, which connects with the nodes as synod-ctl does. The call does not delay a stop.
+template <class Ask>
+auto ask_cluster(process& host, Ask ask) {
+  check_may_wait("an operation of a node");
+  if (host.is_stopping())
+    throw stopped{"the node has stopped"};
+  std::invoke_result_t<Ask, cluster> result{};
+  run_in_own_thread([&] { result = ask(present_config(host)); });
+  return result;
 }
 
 ctl::goal_options until_timeout(process& host) {
@@ -162,16 +177,7 @@ std::optional<std::string> write_backup(ctl::node_connection& local, const ctl::
                                         unfinished_file& to) {
   if (node_report source{{}, local.status(), {}}; !source.answers("replica") || source.is_quarantined())
     return "the replica of this node is missing, has not started, or is quarantined";
-  if (auto problem = to.append({})) // Detects an unwritable file before the replica takes a snapshot.
-    return text_of(problem);
-  if (auto problem = ctl::fetch_snapshot(local, to, options).problem)
-    return problem;
-  auto path = to.flush();
-  if (!path)
-    return text_of(path.error());
-  if (auto checked = check_snapshot(files, *path, {}, {}); !checked)
-    return text_of(checked.error());
-  return std::nullopt;
+  return ctl::fetch_backup(local, files, to, options).problem;
 }
 
 } // namespace
@@ -193,12 +199,43 @@ node_status status(process& host, const std::string& node) {
   typed.failures_tolerated = health.getFailuresTolerated();
   typed.members = members_in(*reply);
   for (auto problem : reply->getProblems())
-    typed.problems.push_back({problem.getCode().cStr(), problem.getText().cStr()});
+    typed.problems.push_back({problem.getCode().cStr(), problem.getText().cStr(), node});
   typed.slot = health.getSlotOut();
   if (typed.slot != 0 && health.getHasMajority() && health.getLagMs() != unknown_lag_ms)
     typed.lag = std::chrono::milliseconds{health.getLagMs()};
   typed.joiners = joiners_in(*reply);
+  auto replica = node_report{{}, reply, {}}.replica();
+  typed.release = reply->getVersion().cStr();
+  typed.version = cluster_version::of(replica.getVersion());
+  typed.newest_version = cluster_version::of(replica.getNewestVersion());
   return typed;
+}
+
+std::vector<node_status::problem> cluster_problems(process& host, const std::string& node) {
+  if (!host.connects())
+    return status(host, node).problems;
+  auto reports = ask_cluster(host, [](const cluster& present) { return ctl::ask_nodes(present, {}); });
+  std::vector<node_status::problem> causes;
+  for (auto& found : status_problems(reports, static_cast<uint64_t>(host.config().options_of("replica").number("window"))))
+    if (!found.is_consequence)
+      causes.push_back({found.code, found.text, found.node});
+  return causes;
+}
+
+std::optional<std::string> why_not_stop(process& host, const std::string& node) {
+  return ask_cluster(host, [&](const cluster& present) -> std::optional<std::string> {
+    return host.connects() ? ctl::ask_about_stop(present, node).refusal : "the cluster has no other node";
+  });
+}
+
+comparison_report compare_states(process& host) {
+  auto report = ask_cluster(host, [&](const cluster& present) { return ctl::compare_replicas(present, until_timeout(host)); });
+  return host.is_stopping() ? throw stopped{"the node has stopped during the comparison"} : report;
+}
+
+std::string step_down(process& host, const std::string& node) {
+  auto result = ask_cluster(host, [&](const cluster& present) { return ctl::step_down(present, node, until_timeout(host)); });
+  return result.what == ctl::goal_result::unnecessary ? result.text : text_or_exception(result);
 }
 
 std::string metrics(process& host, const std::string& node) {
@@ -244,8 +281,7 @@ std::string bootstrap(process& host, const std::string& node) {
       throw not_performed{fmt::format("cluster_options::nodes: no node has the role '{}', which a new cluster needs", role)};
   auto options = until_timeout(host);
   options.is_cancelled = [&] { return host.is_stopping() || !describe_omitted(host, node, config).empty(); };
-  ctl::goal_result result{}; // The requests below run outside `with_node`, so that they do not delay a stop.
-  run_in_own_thread([&] { result = ctl::bootstrap(with_present_secrets(config), options); });
+  auto result = ask_cluster(host, [&](const cluster& present) { return ctl::bootstrap(present, options); });
   auto omitted = result.what == ctl::goal_result::unnecessary ? "" : describe_omitted(host, node, config);
   return omitted.empty() ? text_or_exception(result) : "cluster '" + config.name + "' exists" + omitted;
 }
@@ -266,7 +302,7 @@ std::string add_node(process& host, const std::string& node, const cluster_node&
   std::string problem; // The node's own refusal would speak of a cluster file.
   node_id last_seen = 0;
   auto identify = [&](caf::scoped_actor& self) {
-    ctl::node_connection other{self, with_present_secrets(config), *where};
+    ctl::node_connection other{self, present_config(host), *where};
     auto hello = other.hello();
     problem = hello ? check_joiner(wanted, *hello, *own)
                     : fmt::format("cluster_node::address: no node of this cluster answers at {}: {}", to_string(*where),

@@ -7,6 +7,10 @@
 namespace synod::administration {
 
 node_status status(process& host, const std::string& node);
+std::vector<node_status::problem> cluster_problems(process& host, const std::string& node);
+std::optional<std::string> why_not_stop(process& host, const std::string& node);
+comparison_report compare_states(process& host);
+std::string step_down(process& host, const std::string& node);
 std::string metrics(process& host, const std::string& node);
 std::string lead(process& host, const std::string& node);
 std::string bootstrap(process& host, const std::string& node);

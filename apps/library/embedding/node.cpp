@@ -44,6 +44,11 @@ std::shared_ptr<process> process_for(const program_registry& program, node_optio
   return std::make_shared<process>(program, std::move(config), process_options_of(options));
 }
 
+void check_port(const process& host) {
+  if (!host.connects())
+    throw not_performed{"a node without `cluster` or `config_file` has no port for other nodes"};
+}
+
 } // namespace
 
 node_options node_options::parse(int argc, char** argv) {
@@ -140,9 +145,30 @@ std::string basic_node::bootstrap() const {
 }
 
 std::string basic_node::add_node(const cluster_node& added) const {
-  if (!process_->connects())
-    throw not_performed{"a node without `cluster` or `config_file` has no port for other nodes"};
+  check_port(*process_);
   return administration::add_node(*process_, name_, added);
+}
+
+std::vector<node_status::problem> basic_node::cluster_problems() const {
+  return administration::cluster_problems(*process_, name_);
+}
+
+std::optional<std::string> basic_node::why_not_stop() const {
+  return administration::why_not_stop(*process_, name_);
+}
+
+comparison_report basic_node::compare_states() const {
+  check_port(*process_);
+  return administration::compare_states(*process_);
+}
+
+std::string basic_node::step_down() const {
+  check_port(*process_);
+  return administration::step_down(*process_, name_);
+}
+
+void basic_node::set_secrets(const std::vector<std::string>& secrets) const {
+  process_->set_secrets(secrets);
 }
 
 std::string basic_node::remove_node(const std::string& name) const {

@@ -2,8 +2,10 @@
 #pragma once
 
 #include "synod/actors/role/leader_info.hpp"
+#include "synod/apps/library/admin/comparison_report.hpp"
 #include "synod/apps/library/embedding/cluster_options.hpp"
 #include "synod/apps/library/local_result.hpp"
+#include "synod/messages/versions.hpp"
 
 #include <filesystem>
 
@@ -38,7 +40,7 @@ struct node_options : embedding_options {
   std::string name{};                     ///< of this node in the cluster file, or in `cluster`
   std::filesystem::path data_directory{}; ///< required; created if necessary
   std::filesystem::path secret_file{};    ///< overrides `secret-file` of the cluster file
-  /// The node's constructor only writes a snapshot of its database for `synod-ctl restore`, and then exits the process.
+  /// The node's constructor only writes a snapshot of its database for a restore, and then exits the process.
   bool exports_state = false;
   /// Called with the leader when it is known or its ballot changes, and with `nullopt` when this node has lost its
   /// leader. The report may be outdated, and short terms may be skipped, so use a singleton for exclusive work. The function runs
@@ -75,8 +77,9 @@ struct node_status {
   };
   /// A condition that needs an operator's attention.
   struct problem {
-    std::string code; ///< as in the runbook; stays the same in later releases
-    std::string text; ///< says what is wrong and what to do
+    std::string code;   ///< as in the runbook; stays the same in later releases
+    std::string text;   ///< says what is wrong and what to do
+    std::string node{}; ///< that the problem concerns; empty: the whole cluster
   };
 
   bool is_ready = false; ///< reads succeed, as /readyz reports
@@ -86,12 +89,15 @@ struct node_status {
   unsigned failures_tolerated = 0;   ///< how many more nodes may fail before writes stop
   std::vector<member> members;       ///< sorted by name; empty until the node has found its cluster
   std::vector<problem> problems;     ///< of this node, its roles and its links
-  /// The next three members are provisional. The replica of this node has performed all slots below `slot`, which is 0 without a
+  /// The remaining members are provisional. The replica of this node has performed all slots below `slot`, which is 0 without a
   /// state.
   uint64_t slot = 0;
   /// For how long most other replicas have been ahead, in steps of 200 ms. `nullopt` without a replica or a majority.
   std::optional<std::chrono::milliseconds> lag{};
-  std::vector<joiner> joiners{}; ///< sorted by name
+  std::vector<joiner> joiners{};    ///< sorted by name
+  std::string release{};            ///< of Synod, such as "1.2.0"
+  cluster_version version{};        ///< that the cluster uses, as far as this node's replica knows; zero without a state
+  cluster_version newest_version{}; ///< that this node supports; `raise_version` needs it on all replicas
 };
 
 /// The functions that a `node` and the members of a `local_cluster` have in common. Any thread may call them. Those that wait
@@ -182,6 +188,27 @@ public:
   std::string add_node(const cluster_node& added) const;
   /// Removes a member, like `synod-ctl remove-node`. Waits, returns and throws like `apply`.
   std::string remove_node(const std::string& name) const;
+
+  // The next four functions connect with all nodes, so a frozen one delays them by several seconds. They and `set_secrets` are
+  // provisional, and may change in a minor release.
+
+  /// Returns the causes of all problems, like `synod-ctl status`. Some show only in a comparison of the nodes, such as different
+  /// secrets, and so never appear in `status`.
+  std::vector<node_status::problem> cluster_problems() const;
+  /// Returns why the cluster cannot spare this node now, or `nullopt` if it can, like `synod-ctl ok-to-stop`. The answer
+  /// describes one moment, so ask for one node at a time.
+  std::optional<std::string> why_not_stop() const;
+  /// Makes all replicas take a snapshot at the same slot, and compares their states, like `synod-ctl compare-states`. Waits for
+  /// as long as a replica writes its snapshot.
+  comparison_report compare_states() const;
+  /// Makes another ready node the leader, if this one leads. A preferred node leads again after 10 minutes. Waits, returns and
+  /// throws like `lead`.
+  std::string step_down() const;
+  /// Replaces `cluster_options::secrets` while the node runs. It connects with the first secret, accepts all, and closes the
+  /// links that use another one. To change the secret, give all nodes `{older, newer}`, then `{newer, older}`, and then
+  /// `{newer}`. Synod does not store secrets, so the next start needs them too. Throws `not_performed`, and changes nothing, if
+  /// the list is empty or malformed, or if the node has started without that option.
+  void set_secrets(const std::vector<std::string>& secrets) const;
 
 private:
   std::filesystem::path secret_file_;

@@ -39,11 +39,13 @@ void add_status(node_status& all, const node_status& one, unsigned group) {
   auto prefix = fmt::format("group {}: ", group);
   if (!one.why_not_ready.empty())
     all.why_not_ready += (all.why_not_ready.empty() ? "" : "; ") + prefix + one.why_not_ready;
+  if (!one.release.empty())
+    all.release = one.release;
   all.is_ready &= one.is_ready;
   all.is_ready_for_writes &= one.is_ready_for_writes;
   all.failures_tolerated = std::min(all.failures_tolerated, one.failures_tolerated);
   for (auto& problem : one.problems)
-    all.problems.push_back({problem.code, prefix + problem.text});
+    all.problems.push_back({problem.code, prefix + problem.text, problem.node});
 }
 
 } // namespace
@@ -54,6 +56,7 @@ public:
   runner(const registry* known, const basic_machine* described, node_options options)
     : program_{known, described}, options_{with_absolute_paths(std::move(options))}, file_{cluster_of(program_, options_)} {
     backends = std::make_shared<group_backends>(file_.group_count);
+    secrets->store(std::make_shared<const std::vector<std::string>>(file_.secrets));
     options_.on_fatal = once_only(std::move(options_.on_fatal));
   }
 
@@ -120,6 +123,9 @@ public:
 
   std::map<unsigned, std::shared_ptr<basic_node>> nodes; ///< constant after `start`
   std::shared_ptr<group_backends> backends;
+  using shared_secrets = std::atomic<std::shared_ptr<const std::vector<std::string>>>;
+  std::shared_ptr<shared_secrets> secrets =
+    std::make_shared<shared_secrets>(); ///< for the clients, which may outlive this object
   const pid_t process_id = ::getpid();
 
 private:
@@ -172,7 +178,11 @@ private:
     auto note_contact = [flags = is_unreached_, group](bool is_connected) { flags->at(group) = !is_connected; };
     note_contact(false);
     const connect_options outside{.logger = options_.logger, .client = options_.client};
-    backends->set(group, start_outside_client(group_of(file, group), described().get(), outside, {}, note_contact));
+    std::function<std::vector<std::string>()> present_secrets;
+    if (file.secret_file.empty())
+      file.secrets = (present_secrets = [given = secrets] { return *given->load(); })();
+    backends->set(group,
+                  start_outside_client(group_of(file, group), described().get(), outside, {}, note_contact, present_secrets));
   }
 
   void watch(unsigned group) {
@@ -266,6 +276,28 @@ node_status basic_node_groups::status() const {
                   .problems{}},
                  group);
   return all;
+}
+
+std::optional<std::string> basic_node_groups::why_not_stop() const {
+  check_may_wait("node_groups::why_not_stop");
+  auto groups = hosted_groups();
+  if (groups.empty())
+    throw stopped{"the node has stopped"};
+  std::vector<std::optional<std::string>> reasons(runner_->backends->size());
+  for_each_group(groups, [&](unsigned group) { reasons[group] = node_of(group).why_not_stop(); });
+  for (auto group : groups)
+    if (reasons[group])
+      return reasons.size() == 1 ? reasons[group] : fmt::format("group {}: {}", group, *reasons[group]);
+  return std::nullopt;
+}
+
+void basic_node_groups::set_secrets(const std::vector<std::string>& secrets) const {
+  auto groups = hosted_groups();
+  if (groups.empty())
+    throw stopped{"the node has stopped"};
+  for (auto group : groups)
+    node_of(group).set_secrets(secrets);
+  runner_->secrets->store(std::make_shared<const std::vector<std::string>>(secrets));
 }
 
 void basic_node_groups::wait() const {

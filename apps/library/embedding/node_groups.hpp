@@ -25,8 +25,12 @@ public:
   std::vector<unsigned> hosted_groups() const;
   /// Asks these groups at the same time. The node is ready if all of them are, and if it reaches a replica of each other
   /// group, unless `node_options::group` is set. It survives as many failures as the weakest local group. Problems and reasons
-  /// name their group. With several groups, ask `group(g)` for the leader and the members.
+  /// name their group. With several groups, ask `group(g)` for the leader, the members and the versions.
   node_status status() const;
+  /// Asks all local groups, like `node::why_not_stop`. A reason names its group.
+  std::optional<std::string> why_not_stop() const;
+  /// Like `node::set_secrets`, for all local groups and for the clients of the other groups.
+  void set_secrets(const std::vector<std::string>& secrets) const;
 
   /// Waits until another thread has called `stop`, or until an operator has removed the node from all its groups. Throws `error`
   /// after a fatal error.

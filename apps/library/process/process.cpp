@@ -1,5 +1,6 @@
 #include "synod/apps/library/process/process.hpp"
 
+#include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/diagnostics/never_destroyed.hpp"
 #include "synod/actors/role/diagnostics/system_errors.hpp"
@@ -289,6 +290,26 @@ void process::reload_credentials() {
     return;
   nodes_.front()->log().info("reloading credentials: SIGHUP was received; a changed cluster file needs a restart");
   credentials_->request_reload();
+}
+
+void process::set_secrets(const std::vector<std::string>& secrets) {
+  if (secrets.empty())
+    throw not_performed{"secrets: is empty; expected at least one secret"};
+  if (auto problem = check_secrets(secrets, "secrets"))
+    throw not_performed{text_of(problem)};
+  if (!config_->secret_file.empty())
+    throw not_performed{"secrets: this node reads them from " + config_->secret_file.string() + "; change that file instead"};
+  if (config_->secrets.empty()) // Its links are not encrypted.
+    throw not_performed{"secrets: this node has started without cluster_options::secrets; restart all nodes with them"};
+  with_system("node::set_secrets", [&](auto&) {
+    std::lock_guard guard{state_mutex_};
+    credentials_->replace_secrets(secrets_ = secrets);
+  });
+}
+
+std::vector<std::string> process::secrets() {
+  std::lock_guard guard{state_mutex_};
+  return secrets_;
 }
 
 void process::set_running(const std::string& name, bool runs) {

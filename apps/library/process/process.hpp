@@ -72,6 +72,10 @@ public:
   void set_running(const std::string& node, bool runs);
   /// Reloads the secret, the users and the certificates in the background.
   void reload_credentials();
+  /// See `basic_node::set_secrets`.
+  void set_secrets(const std::vector<std::string>& secrets);
+  /// Returns the secrets of the start, or of the latest `set_secrets`. Also safe in a loop.
+  std::vector<std::string> secrets();
 
   /// Makes the nodes unready. They keep serving until `stop`, which the caller delays by `drain_time`.
   void announce_stop(std::chrono::milliseconds drain_time);
@@ -121,9 +125,10 @@ private:
   std::once_flag wait_end_;
   std::thread starter_; // waits for `found_`
 
-  std::mutex state_mutex_;                                    // for the next six members; its holder never waits
+  std::mutex state_mutex_;                                    // for the next seven members; its holder never waits
   std::map<std::string, std::shared_ptr<call_queue>> queues_; // by node
   std::vector<caf::weak_actor_ptr> spawned_;                  // roles and node actors
+  std::vector<std::string> secrets_ = config_->secrets;
   bool has_failed_ = false;
   bool has_ended_ = false;
   std::optional<std::string> failure_; // set after `on_fatal` has returned

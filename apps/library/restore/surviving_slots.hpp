@@ -3,7 +3,7 @@
 
 #include "synod/actors/acceptor/log/log_scan.hpp"
 #include "synod/actors/role/progress.hpp"
-#include "synod/apps/library/restore/restore_gap.hpp"
+#include "synod/apps/library/restore/restore_report.hpp"
 #include "synod/messages/message.hpp"
 
 #include <bitset>

@@ -94,7 +94,7 @@ public:
     select_commands();
   }
 
-  const survivor_report& report() const { return report_; }
+  const restore_report& report() const { return report_; }
 
   cluster create(const fs::path& directory) {
     auto& gaps = report_.gaps;
@@ -103,7 +103,7 @@ public:
         fmt::format("stopped at a gap ({}): nothing was created; --past-gaps continues after gaps", gaps.front().text));
     if (report_.snapshot.empty() && slots_.size() == 0)
       throw host_failure("nothing to restore: there is neither a snapshot nor an accepted slot");
-    for (auto slot : options_.failed_slots)
+    for (auto slot : options_.fail_slots)
       if (!slots_.has(slot))
         throw host_failure(fmt::format("--fail-slot: slot {} is not among the accepted ones", slot));
     // Skips a gap after the snapshot, which may be too large to fill.
@@ -216,7 +216,7 @@ private:
     std::ranges::sort(all, std::greater{}, [](auto& found) { return std::tie(found.is_trusted, found.slot_out, found.path); });
     auto has_later_database = false;
     for (auto& found : all)
-      if (!options_.failed_slots.empty() && found.slot_out > *options_.failed_slots.begin()) {
+      if (!options_.fail_slots.empty() && found.slot_out > *options_.fail_slots.begin()) {
         has_later_snapshot_ = true;
         has_later_database |= found.is_database;
       } else if (use(found)) {
@@ -225,7 +225,7 @@ private:
     if (has_later_database)
       throw host_failure(fmt::format("--fail-slot: it is too late for slot {}: the database has committed it; restore a backup "
                                      "from before that slot",
-                                     *options_.failed_slots.begin()));
+                                     *options_.fail_slots.begin()));
   }
 
   /// Returns false after a warning if the state is unusable.
@@ -258,7 +258,7 @@ private:
       throw host_failure(
         fmt::format("--fail-slot: it is too late for slot {}: the snapshots contain its effects, and the log before them "
                     "is gone; name all surviving directories, or restore a backup from before that slot",
-                    *options_.failed_slots.begin()));
+                    *options_.fail_slots.begin()));
     report_.warnings.insert(report_.warnings.end(), slots_.harmless_damage().begin(), slots_.harmless_damage().end());
     surviving_commands::start start{state_.sessions, state_.slot_out, state_.log_time,
                                     file_.options_of("replica").duration("session-lifetime").count()};
@@ -328,7 +328,7 @@ private:
     for (uint32_t offset = 0; offset < piece.offset + piece.count && all.next(); ++offset) {
       if (offset < piece.offset || !(failures_.fails_as_whole(slot) || failures_.leaves_out(piece.source, offset, *all)))
         continue;
-      if (++report_.failed <= survivor_report::max_listed)
+      if (++report_.failed <= restore_report::max_listed)
         report_.failed_commands.push_back(fmt::format("slot {}: {}", slot.number, text_of_operation(*all, unwrap_)));
     }
   }
@@ -353,17 +353,17 @@ private:
   fs::path snapshot_;
   replicated_state state_; // of the snapshot
   decltype(machine_traits::unwrap) unwrap_ = state_.machine.traits().unwrap;
-  surviving_failures failures_{options_.failed_slots};
+  surviving_failures failures_{options_.fail_slots};
   fs::path model_;                  // see `initial_state`
   bool has_later_snapshot_ = false; // with the effects of a failed slot
   std::vector<surviving_commands::piece> pieces_;
-  survivor_report report_;
+  restore_report report_;
 };
 
 } // namespace
 
 cluster restore_survivors(const restore_tools& tools, const cluster& file, const survivor_options& options,
-                          const fs::path& directory, const std::function<void(const survivor_report&)>& on_report) {
+                          const fs::path& directory, const std::function<void(const restore_report&)>& on_report) {
   check_target(tools.files, directory);
   survivor_restore restore{tools, file, options, directory};
   restore.read();

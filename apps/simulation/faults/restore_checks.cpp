@@ -163,7 +163,7 @@ bool restore_checks::exists(const restore_gap& gap) const {
   return false;
 }
 
-void restore_checks::check_completeness(const survivor_report& report) {
+void restore_checks::check_completeness(const restore_report& report) {
   auto is_reported = [&](restore_gap::kind what, uint64_t session, uint64_t number) {
     return std::any_of(report.gaps.begin(), report.gaps.end(), [&](auto& gap) {
       return gap.what == what && gap.session == session && gap.first <= number && number <= gap.last;
@@ -187,7 +187,7 @@ void restore_checks::check_completeness(const survivor_report& report) {
   }
 }
 
-void restore_checks::check_commands(const survivor_report& report, const applied_commands& applied, uint64_t performed) {
+void restore_checks::check_commands(const restore_report& report, const applied_commands& applied, uint64_t performed) {
   struct bounds {
     size_t required = 0;
     size_t allowed = 0;

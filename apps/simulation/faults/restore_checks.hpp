@@ -35,7 +35,7 @@ public:
   /// Call it once, after all survivors were added. Returns whether the restore has rightly created a directory.
   bool check_report(const simulated_restore& restored);
   /// Call it after the new cluster has performed all restored slots.
-  void check_commands(const survivor_report& report, const applied_commands& applied, uint64_t performed);
+  void check_commands(const restore_report& report, const applied_commands& applied, uint64_t performed);
 
 private:
   /// An operation in the surviving values.
@@ -52,7 +52,7 @@ private:
   bool shows_end(const reference::session_history& session, const message<schema::Pvalue>& later) const;
   bool is_chosen(slot_number slot) const;
   bool exists(const restore_gap& gap) const;
-  void check_completeness(const survivor_report& report);
+  void check_completeness(const restore_report& report);
   void check(bool holds, const std::string& text) const;
 
   const run_context& context_;

@@ -17,7 +17,7 @@ simulated_restore::simulated_restore(const run_context& context, std::span<const
     file.nodes.front().ports.push_back({"resp", "gateway", {"127.0.0.9", 6000}});
   }
   file_ = std::make_shared<const cluster>(std::move(file));
-  survivor_options options{{}, past_gaps};
+  survivor_options options{{past_gaps}, {}};
   simulated_disk::image all;
   for (auto& files : survivors) {
     auto mount = fmt::format("/{}", options.directories.size());

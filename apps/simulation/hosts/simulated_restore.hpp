@@ -21,7 +21,7 @@ public:
 
   bool has_gap(restore_gap::kind what) const;
 
-  survivor_report report;
+  restore_report report;
   std::optional<std::string> refusal; ///< the error of the restore
   simulated_disk::image created;
 

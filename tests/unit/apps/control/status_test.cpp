@@ -106,8 +106,8 @@ TEST_CASE("a cluster that cannot serve always has a problem") {
   unready.status = status.finish();
   CHECK(ctl::status_json({unready}, 256)[0]["problems"][0]["code"] == "not-serving");
   CHECK(has(ctl::status_text({unready}, 256), "PROBLEM: no node is ready for clients (node a: starting); "));
-  CHECK(ctl::status_problems({unready, ready}, 256).empty());
-  CHECK(ctl::status_problems({unready}, 256, false).empty());
+  CHECK(status_problems({unready, ready}, 256).empty());
+  CHECK(status_problems({unready}, 256, false).empty());
   CHECK_FALSE(has(ctl::status_text({unready, not_reached("b", 2, "connection refused")}, 256), "not-serving"));
 }
 
@@ -119,7 +119,7 @@ TEST_CASE("a node that has just started is a problem until it is ready") {
     status.getRoot<schema::NodeStatus>().setUptimeMs(100);
     status.getRoot<schema::NodeStatus>().getHealth().setNoReads(no_reads);
     started.status = status.finish();
-    return ctl::status_problems({ready, started}, 256).size();
+    return status_problems({ready, started}, 256).size();
   };
   CHECK(problem_count("starting") == 1);
   CHECK(problem_count("") == 0);

@@ -64,8 +64,8 @@ struct fixture {
 
   /// Returns whether the directory `target` was created.
   bool restore(std::vector<std::filesystem::path> from, const char* target = "/new", std::set<slot_number> failed = {}) try {
-    auto keep = [this](const survivor_report& found) { report = found; };
-    restore_survivors(tools, config, {std::move(from), false, failed}, target, keep);
+    auto keep = [this](const restore_report& found) { report = found; };
+    restore_survivors(tools, config, {{false, failed}, std::move(from)}, target, keep);
     return true;
   } catch (const start_error&) {
     return false;
@@ -81,7 +81,7 @@ struct fixture {
   uint64_t random = 1;
   restore_tools tools{known, *files, [this] { return random += 8; }};
   cluster config = dev_cluster(3, 7101, known);
-  survivor_report report;
+  restore_report report;
 };
 
 } // namespace

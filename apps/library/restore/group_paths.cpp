@@ -1,4 +1,4 @@
-#include "synod/apps/control/group_paths.hpp"
+#include "synod/apps/library/restore/group_paths.hpp"
 
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/storage/data_directory.hpp"
@@ -13,7 +13,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
-namespace synod::ctl {
+namespace synod {
 
 paths_by_group parts_of_groups(const std::filesystem::path& directory) {
   paths_by_group parts;
@@ -106,4 +106,4 @@ bool is_unused_restore(const std::filesystem::path& directory) {
          && members.is_restored();
 }
 
-} // namespace synod::ctl
+} // namespace synod

@@ -5,7 +5,7 @@
 
 #include <caf/expected.hpp>
 
-namespace synod::ctl {
+namespace synod {
 
 /// A backup has the name of its group's cluster, and this suffix.
 inline constexpr const char* backup_suffix = ".backup";
@@ -32,4 +32,4 @@ std::vector<std::string> paths_for_restore(const cluster& config, const std::vec
 /// Returns whether a restore has completed the directory, and no node has started in it.
 bool is_unused_restore(const std::filesystem::path& directory);
 
-} // namespace synod::ctl
+} // namespace synod
