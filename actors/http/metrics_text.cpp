@@ -162,7 +162,7 @@ void metrics_text::add_problems(const std::vector<schema::RoleStatus::Reader>& p
   auto count = std::min(codes.size(), max_series - series_);
   omitted_ += codes.size() - count;
   auto* to =
-    count > 0 ? claim("synod_problem", "gauge", "Whether the node has this problem; see synod-ctl status", count) : nullptr;
+    count > 0 ? claim("synod_problem", "gauge", "Whether the node has this problem; see the cluster's status", count) : nullptr;
   for (size_t i = 0; to && i < count; ++i)
     add_line(*to, "synod_problem", fmt::format(",code=\"{}\"", codes[i]), is_present.at(codes[i]) ? "1" : "0");
 }

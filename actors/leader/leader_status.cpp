@@ -51,7 +51,7 @@ message<schema::RoleStatus> leader::status() const {
     .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer")
     .problem("slot-blocked", facts.getBlockedSlot() != 0,
              fmt::format("the leader of this node waits for slot {}, because damaged logs may have lost its value; start all "
-                         "acceptors, and if all are running, use synod-ctl restore with all data directories",
+                         "acceptors, and if all are running, restore the cluster from all data directories",
                          facts.getBlockedSlot()))
     .problem("leader-stalled", fitness_ == schema::Fitness::STALLED && facts.getBlockedSlot() == 0,
              "a majority of acceptors answers the leader of this node, but their votes are overdue; check the disks of the "

@@ -49,7 +49,7 @@ bool progress_reports::take_engine() {
   if (std::exchange(engine_, state_.engine) == state_.engine)
     return false;
   if (engine_.is_released())
-    host_.log().warn("replica: the engine is released, so writes are refused until synod-ctl raise-version");
+    host_.log().warn("replica: the engine is released, so writes are refused until the version is raised");
   else
     host_.log().info("replica: writes use the engine {} {}", state_.machine.traits().engine.name, engine_text(engine_.version));
   repeat(news::progress);
@@ -66,7 +66,7 @@ void progress_reports::log_changed_options() {
   for (auto& [name, value] : state_.machine.changeable_options())
     if (auto in_file = file_options_.find(name);
         in_file != file_options_.end() && std::exchange(logged_options_[name], value) != value && in_file->second != value)
-      host_.log().info("replica: {0} of the cluster file is ignored, because it gives only the first value of a replicated "
+      host_.log().info("replica: {0} of the node's settings is ignored, because it gives only the first value of a replicated "
                        "setting: in_use={1} file={2}",
                        name, value, in_file->second);
 }

@@ -64,7 +64,7 @@ caf::expected<replica::recovered> recover_replica(environment& here, const repli
   if (!stored && stored.error() != caf::sec::invalid_argument)
     return stored.error();
   if (!stored)
-    here.log().error("replica: {}; run synod-ctl compare-states", text_of(stored.error()));
+    here.log().error("replica: {}; compare the states", text_of(stored.error()));
   else if (stored->is_quarantined() && (*has_database || !found->kept.empty()))
     here.log().error("replica: is quarantined and serves no clients, because its state differs from that of a majority; the "
                      "runbook has the repair");

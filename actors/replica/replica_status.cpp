@@ -59,8 +59,7 @@ message<schema::RoleStatus> replica::status() const {
                  "parallel_queries to the program's machine"
                : "queries of more than 1 s delay the writes of this node; make them faster")
     .problem("engine-released", state.engine.is_released(),
-             "all writes fail, because of synod-ctl release-engine; finish the upgrade of the hosts, and run synod-ctl "
-             "raise-version")
+             "all writes fail, because the engine is released; finish the upgrade of the hosts, and raise the version")
     .problem("awaiting-engine", proposes() && gap().missing() == 0 && stamps_.awaits_engine(),
              "writes wait, because the new cluster needs a majority of replicas with the same version of its engine, such as "
              "SQLite; start or remove the missing replicas, and install the same version on all hosts")
@@ -84,7 +83,7 @@ message<schema::RoleStatus> replica::status() const {
     .gauge("max unacknowledged client bytes", in_bytes(clients_.max_unacknowledged_bytes()), "Most bytes in flight to one client")
     .gauge("peer limit bytes", in_bytes(options_.peer_limit_bytes), "Limit for the bytes in flight to one peer");
   if (state.engine.number != 0)
-    all.flag("engine released", state.engine.is_released(), "Whether writes are refused until synod-ctl raise-version");
+    all.flag("engine released", state.engine.is_released(), "Whether writes are refused until the version is raised");
   reads_.describe(all);
   snapshots_.taker().describe(all);
   snapshots_.catching_up().describe(all);

@@ -89,7 +89,7 @@ bool request_service::awaits_acceptor() const {
 std::string request_service::lasting_refusal(time_point now) const {
   if (awaits_acceptor())
     return "NOREPLICAS the command was not performed: this cluster was restored, and has only one acceptor; start the other "
-           "nodes and run synod-ctl apply; to run alone, restart the node with a cluster file that names no other acceptor";
+           "nodes and add them; to run alone, restart the node with settings that name no other acceptor and no seed";
   if (!leader_.refuses_writes(now))
     return {};
   std::string names;

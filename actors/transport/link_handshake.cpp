@@ -24,11 +24,12 @@ const char* meaning_of_alert(int alert) {
     case SSL_AD_PROTOCOL_VERSION:
       return "it does not use TLS 1.3; if it is a node of release 1.1, delete MaxProtocol in the openssl.cnf of its host";
     case SSL_AD_UNRECOGNIZED_NAME:
-      return "it belongs to a cluster with another name, or to another group; compare the cluster files";
+      return "it belongs to a cluster with another name, or to another group; compare the nodes' settings";
     case SSL_AD_UNKNOWN_PSK_IDENTITY:
       return "it uses another secret; compare the secret-file on both hosts";
     case SSL_AD_ACCESS_DENIED:
-      return "the connection leads back to this process; check the addresses in the cluster file, unless this node replaces the "
+      return "the connection leads back to this process; check the addresses in the node's settings, unless this node replaces "
+             "the "
              "other one";
     case SSL_AD_NO_APPLICATION_PROTOCOL:
       return "it has no protocol version in common with this program; upgrade the older one, one release at a time. "

@@ -352,7 +352,7 @@ def test_restore_accepts_a_custom_role_but_no_other_state_machine(path, scratch)
     with open(file, "w") as f:
         f.write('state-machine = "counter"\n' + text)
     refused(
-        "was written by state machine 'key-value', but the cluster file says 'counter'",
+        "was written by state machine 'key-value', but the node's settings say 'counter'",
         "--config-file=" + file,
         "--node=a",
         "restore",

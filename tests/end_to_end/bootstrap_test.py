@@ -124,7 +124,7 @@ def test_init_bootstraps_once_and_nodes_without_their_volumes_wait(start, names)
     for name in names:
         cluster.launch(name)
     wait_for_problem(
-        cluster, "waiting", "with their volumes, or run synod-ctl restore. Only if it has never had any data, run synod-ctl init"
+        cluster, "waiting", "with their volumes, or restore the cluster. Only if it has never had any data, bootstrap it"
     )
     cluster.kill("a")
     refused(cluster, "node a at", "init", "--timeout=1")

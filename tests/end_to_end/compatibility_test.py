@@ -109,7 +109,7 @@ def test_a_node_refuses_a_data_directory_of_0_10_0_untouched_and_advises_a_resto
     before = content_of(data)
     node = [cluster.program, "--config-file=" + cluster.config, "--node=a", "--data-dir", data]
     for command, status in (node, 2), ([*ctl, "verify", data], 1):
-        assert_refused(command, status, "run synod-ctl restore")
+        assert_refused(command, status, "restore the cluster")
         assert content_of(data) == before, command
 
 

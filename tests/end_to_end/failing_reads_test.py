@@ -92,6 +92,6 @@ def test_an_unreadable_log_is_not_changed_and_serves_after_the_outage(serving, l
     for rule in cluster.rules.values():
         rule.unlink()
     cluster.expect_all_writes()
-    assert "PROBLEM" in advice and "synod-ctl restore" not in advice, "the data is intact, so status must not advise a restore"
+    assert "PROBLEM" in advice and "restore the cluster" not in advice, "the data is intact, so status must not advise a restore"
     assert is_unchanged, "a start has changed an unreadable log"
     assert not any(os.path.exists(cluster.data(name) + "/previous") for name in cluster.layout), "a node was replaced"

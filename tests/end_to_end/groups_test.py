@@ -61,7 +61,7 @@ def test_the_key_leads_moves_the_leaders_of_running_nodes_and_the_status_explain
     cluster.leads = {"a": [0]}
     cluster.write_config(cluster.dir + "/other.conf", cluster.layout)
     cluster.launch("a", config=cluster.dir + "/other.conf")
-    wait_until(lambda: "the cluster files differ in the preferred leader" in cluster.ctl("status").stdout, "the difference", 60)
+    wait_until(lambda: "the nodes' settings differ in the preferred leader" in cluster.ctl("status").stdout, "the difference", 60)
 
 
 def test_run_program_raises_the_limit_on_files_reloads_drains_and_stops_during_an_endless_command(start):

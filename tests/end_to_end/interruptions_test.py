@@ -332,9 +332,9 @@ def test_a_restore_fails_a_command_for_which_a_replica_cannot_abstain(supervised
     cluster.await_status("node c has not reported that")
     cluster.launch("c")
     cluster.await_status(
-        "the command cannot fail, because node c may have performed it before its host went down", "run synod-ctl restore"
+        "the command cannot fail, because node c may have performed it before its host went down", "restore the cluster"
     )
-    option = re.search(r"--fail-slot=\d+", cluster.ctl("status").stdout)[0]
+    option = "--" + re.search(r"fail-slot=\d+", cluster.ctl("status").stdout)[0]
     assert "FAILS: " in restore(cluster, option, *map(cluster.data, "abc"))
     assert cluster.call("a", "ADD", 1) == 2
 

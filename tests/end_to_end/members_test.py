@@ -220,7 +220,7 @@ def test_a_wiped_node_becomes_a_member_by_itself_but_not_twice_in_a_row(serving)
     assert metric(cluster, "a", "node_replacements_total") == 1 and cluster.logged("a", "node c was replaced") == 1
     wait_until(lambda: not cluster.problems(), "status reports no problem")
     wipe(cluster, "c")
-    wait_until(lambda: "synod-ctl apply" in cluster.problems().get("not-replaced", ""), "status names the next step")
+    wait_until(lambda: "add the node" in cluster.problems().get("not-replaced", ""), "status names the next step")
     for _ in range(2):
         assert "configuration 2 applies" in change(cluster, "apply")
     cluster.kill("a")
@@ -264,7 +264,7 @@ def test_apply_prints_its_plan_and_turns_one_node_into_three(serving):
     assert change(cluster, "apply", "--dry-run").splitlines() == plan
     assert not cluster.logged("a", "configuration 1"), "a dry run has proposed a change"
     assert "configuration 2 applies" in change(cluster, "apply")
-    assert "stay until synod-ctl remove-node: c" in add(cluster, "b"), "an outdated file"
+    assert "stay until you remove them: c" in add(cluster, "b"), "an outdated file"
     cluster.kill("a")
     assert cluster.client("b").retry("GET", "k") == b"v"
 
@@ -422,7 +422,7 @@ def test_one_change_records_swapped_addresses(cluster):
     cluster.write_config(cluster.config, cluster.layout)
     cluster.start(*"abc")
     cluster.wait_for_service()
-    assert "run synod-ctl apply" in cluster.problems()["address-changed"]
+    assert "add the node with its new address" in cluster.problems()["address-changed"]
     change(cluster, "apply")
     wait_until(lambda: not cluster.problems(), "the members have stored the addresses")
 

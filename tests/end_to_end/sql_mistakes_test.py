@@ -166,7 +166,7 @@ def test_an_endless_write_needs_a_restore_if_a_host_went_down(shop):
     wait_until(lambda: "replica-stuck" in shop.problems(), "the write is overdue", 40)
     shop.start("c")
     wait_until(lambda: "node c may have performed it" in shop.problems().get("replica-stuck", ""), "the advice", 40)
-    option = re.search(r"--fail-slot=\d+", shop.problems()["replica-stuck"])[0]
+    option = "--" + re.search(r"fail-slot=\d+", shop.problems()["replica-stuck"])[0]
     assert [shop.terminate(node) for node in "abc"] == [0] * 3
     sources = [shutil.move(shop.data(node), shop.dir + "/old-" + node) for node in "abc"]
     shop.write_config(shop.config, "a")

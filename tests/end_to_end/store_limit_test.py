@@ -38,7 +38,7 @@ def test_the_limit_survives_restarts_joins_and_restores(start):
     ctl(config, "--node=a", "restore", *map(cluster.data, "abc"), cluster.data("survivor"))
     cluster.start(*"abc")
     expect_limit(cluster, FIRST, "abc")
-    wait_until(lambda: cluster.logged("b", "store-limit of the cluster file is ignored"), "the difference is logged")
+    wait_until(lambda: cluster.logged("b", "store-limit of the node's settings is ignored"), "the difference is logged")
 
     client = cluster.client("b")
     assert client.retry("CONFIG", "SET", "maxmemory", "3mb") == "OK" and client.retry("SET", "accepted", 1) == "OK", "CONFIG SET"

@@ -237,7 +237,7 @@ def test_after_the_deletion_of_all_claims_no_pod_serves_until_init(space):
     assert space.direct("synod").set("key", "lost")
     shell("kubectl delete --wait=false pvc/data-synod-{0,1,2} pod/synod-{0,1,2}; helm upgrade synod config/helm")
     await_true(lambda: status().count("not ready: waiting") == 3)
-    assert "synod-ctl init" in status()
+    assert "bootstrap it" in status()
     space.follow("All volumes are lost")
     await_true(lambda: "is healthy" in status())
     assert space.direct("synod-0.synod-nodes").get("key") is None

@@ -62,7 +62,7 @@ void node_health::describe_preference(schema::NodeStatus::Builder status, status
   auto reason = preference_.why_not();
   status.setPreferredLeader(preferred);
   status.setPreferenceDelay(to_string(reason));
-  to.flag("preferred", preferred == members_.self().name, "The cluster file prefers this node as the leader")
+  to.flag("preferred", preferred == members_.self().name, "The node's settings prefer this node as the leader")
     .gauge("preference delay", static_cast<int>(reason),
            "Why the preferred node does not take over: 1 unready or lagging, 2 no contact with a member, 3 pause after a loss, "
            "4 short contact; otherwise 0");
@@ -218,7 +218,7 @@ void node_health::describe_raise(const change_context& node, schema::NodeStatus:
     .problem(
       "version-not-raised", next.what == risky,
       fmt::format("the cluster lacks the fixes of version {}, which might fail commands that work now: {}; check the upgrade "
-                  "guide, and run synod-ctl raise-version",
+                  "guide, and raise the version",
                   version, next.reason));
 }
 

@@ -191,8 +191,7 @@ void node_links::search_members() {
   is_searching_ = true;
   auto on_error = [this, name = asked->name](const caf::error& why) {
     is_searching_ = false;
-    events_.delayed("search for members", "a node of the cluster file does not answer",
-                    {{"peer", name}, {"error", text_of(why)}});
+    events_.delayed("search for members", "a listed node does not answer", {{"peer", name}, {"error", text_of(why)}});
   };
   auto fetch_hello = [this, on_error](const handle& actor) {
     actor_.request(caf::actor_cast<node_actor>(actor), hello_timeout, caf::get_atom::value)
@@ -424,7 +423,7 @@ std::string node_links::exit_as_second_cluster(schema::Hello::Reader hello) {
   auto mark = options_.directory / data_directory::second_cluster_file;
   auto proof = fmt::format("node {} at {} has worked with a later copy of the data directory of node {}", hello.getNode().cStr(),
                            to_string(address_of(hello)), members_.self().name);
-  auto text = proof + "; " + second_cluster_error(mark, options_.file->is_from_program);
+  auto text = proof + "; " + second_cluster_error(mark);
   // The write blocks the loop on purpose: no role may take another step.
   if (auto failure = write_atomically(*options_.files, mark, std::as_bytes(std::span{text})))
     text += ". Do not start this node again, because that file cannot be written: " + text_of(failure);
@@ -434,8 +433,8 @@ std::string node_links::exit_as_second_cluster(schema::Hello::Reader hello) {
 
 /// Only this process knows whether the copy has taken part. If so, it notifies its peers before it exits, for their status.
 void node_links::exit_as_older_copy(const std::string& witness, const handle& from, directory_history::start missing) {
-  auto text = fmt::format("{} (directory {}; node {} knows the later state). Without a majority of intact nodes, run synod-ctl "
-                          "restore with the directories of all nodes",
+  auto text = fmt::format("{} (directory {}; node {} knows the later state). Without a majority of intact nodes, restore the "
+                          "cluster from the directories of all nodes",
                           older_copy_error(members_.self().name), options_.directory.string(), witness);
   // The mark blocks the loop on purpose: no role may take another step.
   if (!has_met_member_ && !options_.known->own.has_written_without(missing))

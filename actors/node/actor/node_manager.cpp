@@ -274,7 +274,7 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
     roles.setWithCaveats(i, *replies.received[i]);
   auto of_node = health_.describe(*judged);
   of_node.gauge("last backup timestamp ms", std::chrono::milliseconds{last_backup_ms_},
-                "When synod-ctl backup last succeeded while this node was running, since 1970; 0 means never");
+                "When a backup last succeeded while this node was running, since 1970; 0 means never");
   for (auto* code : {"role-silent", "node-refused", "not-connected", "older-copy-voted", "waiting"}) // Each code needs a series.
     of_node.problem(code, false, {});
   for (auto& role : replies.silent_roles)
@@ -289,7 +289,7 @@ message<schema::NodeStatus> node_manager::status(const role_replies& replies) co
     "data-lost",
     !is_member && latest.find(members_.self().name) && !judged->getHasMajority() && health_.uptime() >= absence_warning_delay,
     "this node has lost its data, and no majority of the members answers to replace it; check its log for refusals, and start "
-    "the members that have their data; only if no majority has it, run synod-ctl restore with the surviving data directories");
+    "the members that have their data; only if no majority has it, restore the cluster from the surviving data directories");
   status_entries of_process;
   if (options_.describe_process)
     options_.describe_process(*built, of_process);

@@ -142,11 +142,10 @@ void node_members::describe(schema::NodeStatus::Builder status, status_entries& 
       entries.problem("older-copy-voted", true, voting_copy_error(identity.name));
   auto is_member = known_.is_member(options_.self);
   auto* stored = knowledge.latest().find(options_.self);
-  entries.problem(
-    "address-changed", stored && has_moved(known_.all(), options_.self, self().address),
-    fmt::format("this node runs at {}, but the members have stored {}, so no new or wiped node can join through it; {}",
-                to_string(self().address), stored ? to_string(endpoint{stored->host, stored->port}) : "",
-                options_.file->is_from_program ? "call add_node() with the new address" : "run synod-ctl apply"));
+  entries.problem("address-changed", stored && has_moved(known_.all(), options_.self, self().address),
+                  fmt::format("this node runs at {}, but the members have stored {}, so no new or wiped node can join through "
+                              "it; add the node with its new address",
+                              to_string(self().address), stored ? to_string(endpoint{stored->host, stored->port}) : ""));
   auto is_file_current = !options_.read_file || file_read_in_ == known_.number();
   auto difference = known_.contradiction(*next_file_);
   auto lacks_member =
@@ -156,8 +155,8 @@ void node_members::describe(schema::NodeStatus::Builder status, status_entries& 
                     + (lacks_member
                          ? "; update the file on every host, or a node could bootstrap a second cluster after losing its disk"
                        : config_->group ? "; after remove-node, delete this group from that node's key 'groups'; for a new node, "
-                                          "start it and run synod-ctl apply"
-                                        : "; start the new nodes and run synod-ctl apply, or delete them from the file"));
+                                          "start it and add it"
+                                        : "; start the new nodes and add them, or delete them from the file"));
 }
 
 } // namespace synod

@@ -51,7 +51,8 @@ public:
 private:
   static constexpr std::chrono::seconds reply_timeout{3};
   static constexpr std::chrono::seconds repeat_warning_after{60};
-  /// A permission that outlived synod-ctl init could bootstrap a cluster much later, when other nodes have lost their volumes.
+  /// A permission that outlived an operator's command could bootstrap a cluster much later, when other nodes have lost their
+  /// volumes.
   static constexpr std::chrono::seconds permission_lifetime{5};
   static constexpr std::chrono::seconds caller_lifetime{15}; // Members dial more often.
 
@@ -183,10 +184,9 @@ private:
     entries.flag("ready", false, "Whether this node can serve reads now (/readyz)");
     entries.problem("waiting", true, "this node is " + rule_.reason());
     entries.problem(known_to_cluster_code, is_known_to_cluster(),
-                    caller_ + " runs this cluster, and expects a member at this address; add it to "
-                      + (rule_.own().file.is_from_program
-                           ? "cluster_options::nodes, and do not call bootstrap()"
-                           : "the cluster file, restart this node, and do not run synod-ctl init"));
+                    caller_
+                      + " runs this cluster, and expects a member at this address; list it in the settings of this node, restart "
+                        "this node, and do not bootstrap");
     entries.write("node", built->initOwn(1)[0]);
     collect_problems(*built);
     return built.finish();

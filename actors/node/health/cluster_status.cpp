@@ -68,7 +68,7 @@ std::optional<cluster_problem> different_clusters(reports_ref reports) {
     fmt::format(
       "nodes {} and {} belong to different clusters, because they were bootstrapped or restored separately ({}; {}); "
       "each cluster may have writes that the other lacks, so delete nothing; stop the nodes of the cluster that you give "
-      "up, move their data directories aside, start them again, and run synod-ctl apply",
+      "up, move their data directories aside, start them again, and add them",
       first->node.name, other->node.name, describe(*first), describe(*other))};
 }
 
@@ -85,9 +85,8 @@ std::optional<cluster_problem> difference_in(reports_ref reports, const char* op
     }
   if (ids.size() < 2)
     return std::nullopt;
-  return cluster_problem{
-    "credentials-differ", "",
-    fmt::format("the nodes differ in {}: {}; give all hosts the same files and the same cluster file", option, list)};
+  return cluster_problem{"credentials-differ", "",
+                         fmt::format("the nodes differ in {}: {}; give all hosts the same files and settings", option, list)};
 }
 
 std::optional<cluster_problem> difference_in_preferences(reports_ref reports) {
@@ -103,8 +102,8 @@ std::optional<cluster_problem> difference_in_preferences(reports_ref reports) {
   if (preferred.size() < 2)
     return std::nullopt;
   return cluster_problem{"file-differs", "",
-                         fmt::format("the cluster files differ in the preferred leader ({}), which causes needless elections; "
-                                     "give all hosts the same file",
+                         fmt::format("the nodes' settings differ in the preferred leader ({}), which causes needless elections; "
+                                     "give all nodes the same one",
                                      fmt::join(list, ", "))};
 }
 
@@ -152,10 +151,9 @@ void add_link_problems(std::vector<cluster_problem>& all, const node_report& fro
 
 /// Returns the best news that any member has about the new node of that name, because one member can replace a node.
 cluster_problem replacement_of(const std::string& name, reports_ref reports) {
-  cluster_problem best{
-    "replacing", name,
-    "node " + name
-      + " lacks the data directory of that member, and waits for its replacement; run synod-ctl apply if this lasts"};
+  cluster_problem best{"replacing", name,
+                       "node " + name
+                         + " lacks the data directory of that member, and waits for its replacement; add the node if this lasts"};
   for (auto needs_operator : {true, false})
     for (auto& report : reports)
       for (auto known : report.status->getReplacements())
@@ -187,12 +185,12 @@ void add_member_problems(std::vector<cluster_problem>& all, reports_ref reports)
   }
   if (!joiners.empty())
     all.push_back(
-      {"not-a-member", "", fmt::format("{} joined, and must still be added; run synod-ctl apply", nodes_text(joiners))});
+      {"not-a-member", "", fmt::format("{} joined, and must still be added; add each node to the cluster", nodes_text(joiners))});
   if (!lost.empty() && members.quorum().needs_one_of(lost_ids) && !failures_tolerated(reports))
     all.push_back(
       {"data-lost", "",
        fmt::format("no majority is left, because the data of {} is missing or outdated; mount any missing volume, or else "
-                   "stop all nodes and run synod-ctl restore with the data directories that remain; "
+                   "stop all nodes and restore the cluster from the data directories that remain; "
                    "move the old directories of all nodes aside, and keep them",
                    nodes_text(lost))});
 }
@@ -247,7 +245,7 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
     all.push_back(
       {"state-lost", "",
        fmt::format("the slots below {} were truncated, but no reachable replica has performed slot {}; start a replica "
-                   "that has its data directory, or run synod-ctl restore with its directory or a backup",
+                   "that has its data directory, or restore the cluster from its directory or a backup",
                    kept, slot_out)});
   auto has_leader = std::any_of(reports.begin(), reports.end(), [](auto& report) { return report.answers("leader"); });
   if (covers_all_nodes && has_leader && std::ranges::none_of(reports, &node_report::leads))

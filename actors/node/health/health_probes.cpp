@@ -257,9 +257,8 @@ std::string health_probes::why_no_reads(const configuration& members, time_point
     return "stopping: the node was asked to stop";
   if (!members.find(self_.id) && self_.has_paxos_role())
     return members.has_removed(self_.id) ? "removed: the node is no longer a member"
-           : members.find(self_.name)
-             ? "joining: the node waits to replace the member of its name"
-             : "joining: the node becomes a member with synod-ctl apply, or with add_node() in a program";
+           : members.find(self_.name)    ? "joining: the node waits to replace the member of its name"
+                                         : "joining: the node becomes a member when you add it to the cluster";
   if (auto local = replicas_.find(self_.id);
       local != replicas_.end() && local->second.condition == schema::ReplicaCondition::LOADING)
     return fmt::format("loading: the replica has read {} % of its snapshot", local->second.report->getLoadedPercent());
@@ -297,7 +296,7 @@ std::string health_probes::why_no_writes(const configuration& members, time_poin
     return fmt::format("disks full: {} of {} acceptors can vote; the others have full or stalled disks, or do not answer",
                        can_vote.size(), members.acceptors().size());
   if (report.getAwaitsAcceptor())
-    return "restored: the cluster has only one acceptor; start the other nodes, and run synod-ctl apply";
+    return "restored: the cluster has only one acceptor; start the other nodes, and add them";
   if (!report.getHasLeader())
     return "no leader: no heartbeat of an active leader arrives";
   return report.getMachineIsFull() ? "store full: the state machine refuses commands that add data" : "";

@@ -34,9 +34,10 @@ bool leader_preference::on_round(const round& seen, time_point now) {
 
 const char* to_string(leader_preference::delay reason) {
   static_assert(timing::preference_pause == std::chrono::minutes{10});
-  constexpr const char* texts[]{"", "is not ready for writes, lags, or has crashed repeatedly", "lacks contact with a member",
-                                "waits 10 minutes after losing or seeking the leadership; synod-ctl move-leader does not wait",
-                                "takes over after some seconds of steady contact"};
+  constexpr const char* texts[]{
+    "", "is not ready for writes, lags, or has crashed repeatedly", "lacks contact with a member",
+    "waits 10 minutes after losing or seeking the leadership; an operator's leadership transfer does not wait",
+    "takes over after some seconds of steady contact"};
   return texts[static_cast<size_t>(reason)];
 }
 

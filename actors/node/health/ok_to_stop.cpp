@@ -166,8 +166,8 @@ std::optional<std::string> why_not_stop(const std::string& name, const std::vect
                        causes);
   auto first = first_learnable_slot(reached);
   if (std::ranges::none_of(remaining, [&](auto& status) { return restart_slot_of(status) >= first; }))
-    return fmt::format("no other ready replica has a snapshot of the slots below {}, which a restart would need; synod-ctl "
-                       "compare-states causes snapshots{}",
+    return fmt::format("no other ready replica has a snapshot of the slots below {}, which a restart would need; a comparison of "
+                       "the states causes snapshots{}",
                        first, causes);
   // A node that a role keeps unready has no clients to lose. If a bad release does that everywhere, its fix must be able to roll
   // out.

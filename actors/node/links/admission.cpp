@@ -65,8 +65,7 @@ std::vector<message<schema::Hello>> admission::select(const answers& all, peer_c
 
 std::optional<std::string> admission::check_empty(schema::Hello::Reader hello) const {
   if (hello.getStanding() != schema::Standing::EMPTY)
-    return own_.file.is_from_program ? "it lacks the permission of bootstrap(); see its status"
-                                     : "it bootstraps a cluster only with synod-ctl init";
+    return "it lacks an operator's permission to bootstrap; see its status";
   return check_settings(bootstrap_terms_of(own_.file), hello);
 }
 
@@ -138,8 +137,7 @@ std::optional<std::string> admission::check_running(schema::Hello::Reader hello)
     return differs;
   // The stored addresses may be those of the cluster from which the peer was copied.
   if (has_moved(members, hello.getId(), address_of(hello)) && (own_.defect || !members.knows(self().id)))
-    return fmt::format("it does not run at its stored address; if it has moved, {}",
-                       own_.file.is_from_program ? "call add_node()" : "run synod-ctl apply");
+    return "it does not run at its stored address; if it has moved, add the node with its new address";
   return own_.defect ? check_serving(hello, members) : std::nullopt;
 }
 
@@ -192,12 +190,11 @@ std::optional<initial_cluster> admission::try_to_join(const answers& all) {
     return std::nullopt;
   }
   if (running.empty()) {
-    reason_ += is_new() && !names_cluster(all)
-                 ? fmt::format(". If the cluster had data, list its running members in {}, start the nodes with their volumes, "
-                               "or run synod-ctl restore. Only if it has never had any data, {}",
-                               own_.file.is_from_program ? "cluster_options::nodes" : "the cluster file",
-                               own_.file.is_from_program ? "call bootstrap()" : "run synod-ctl init")
-                 : ". Start the nodes that have their data; if a majority has lost it, run synod-ctl restore";
+    reason_ +=
+      is_new() && !names_cluster(all)
+        ? ". If the cluster had data, list its running members in the node's settings, start the nodes with their volumes, "
+          "or restore the cluster. Only if it has never had any data, bootstrap it"
+        : ". Start the nodes that have their data; if a majority has lost it, restore the cluster";
     return std::nullopt;
   }
   auto best = running.front();

@@ -79,7 +79,7 @@ const node_description* hello_exchange::sender_of(schema::Hello::Reader hello) c
 
 std::optional<std::string> check_settings(const std::string& own, schema::Hello::Reader hello) {
   if (auto differs = disagreement(own, hello.getSharedSettings().cStr()))
-    return fmt::format("the cluster files differ: local=\"{}\" peer=\"{}\"", differs->first, differs->second);
+    return fmt::format("the nodes' settings differ: local=\"{}\" peer=\"{}\"", differs->first, differs->second);
   return std::nullopt;
 }
 
@@ -102,7 +102,7 @@ std::optional<std::string> hello_exchange::check(schema::Hello::Reader hello) co
     return fmt::format("the peer belongs to cluster '{}', expected '{}'", hello.getCluster().cStr(), config_->name);
   if (hello.getClusterId() != config_->id)
     return fmt::format("the nodes belong to different clusters, which were bootstrapped or restored separately: local={:016x} "
-                       "peer={:016x}; delete no data directory, and see synod-ctl status",
+                       "peer={:016x}; delete no data directory, and see the cluster's status",
                        config_->id, hello.getClusterId());
   if (auto problem = check_members(hello))
     return problem;
@@ -129,7 +129,7 @@ std::optional<std::string> hello_exchange::check_moves(schema::Hello::Reader hel
       auto* before = reported.find(number - 1) ? reported.find(number - 1)->find(node.id) : nullptr;
       if (stored && (!before || *before != node) && !is_expected(*stored, {node.host, node.port}, file))
         return fmt::format("the unknown node '{}' reports that node '{}' has moved to {}:{}, so it may belong to a copy of this "
-                           "cluster. If the node has moved, update the cluster file of node {}",
+                           "cluster. If the node has moved, update the settings of node {}",
                            hello.getNode().cStr(), node.name, node.host, node.port, self().name);
     }
   return std::nullopt;
@@ -142,11 +142,10 @@ std::optional<std::string> hello_exchange::check_address(schema::Hello::Reader h
   if (is_expected(*stored, address_of(hello), file))
     return std::nullopt;
   auto announced = to_string(address_of(hello)), expected = to_string(endpoint{stored->host, stored->port});
-  return fmt::format(
-    "a process at {0} claims to be node '{1}', which is expected at {2}, so it may run on a copy of that node's "
-    "data directory; stop such a copy. Only if the node itself has moved, run synod-ctl apply with the new address, or "
-    "update the cluster file of node {3}",
-    announced, stored->name, expected, self().name);
+  return fmt::format("a process at {0} claims to be node '{1}', which is expected at {2}, so it may run on a copy of that node's "
+                     "data directory; stop such a copy. Only if the node itself has moved, add it with the new address, or "
+                     "update the settings of node {3}",
+                     announced, stored->name, expected, self().name);
 }
 
 std::optional<std::string> hello_exchange::check_members(schema::Hello::Reader hello) const {

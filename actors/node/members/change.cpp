@@ -17,16 +17,14 @@ std::vector<planned_change> plan_changes(const configuration& current, const std
       plan.push_back({what, node, fmt::format(fmt::runtime(text), node.name, fmt::format("{}:{}", node.host, node.port))});
     };
     if (is_present && !has_same_roles(*present, node))
-      add(kind::refusal, "node {} has other roles than in the cluster file: undo that edit, or change one node at a time: "
-                         "when synod-ctl ok-to-stop releases it, move its data directory aside, keep that, and start the node");
+      add(kind::refusal, "node {} has other roles than requested: undo that edit, or change one node at a time: "
+                         "when the cluster can spare it, move its data directory aside, keep that, and start the node");
     else if (is_present && has_same_address(*present, node))
       continue;
     else if (node.id == 0)
-      add(kind::refusal,
-          "node {} does not answer at {}: start or restart it with this cluster file, or leave it out of the file");
+      add(kind::refusal, "node {} does not answer at {}: start or restart it with these settings, or leave it out");
     else if (current.has_removed(node.id))
-      add(kind::refusal,
-          "node {} at {} was removed: delete it from the cluster file, or move its data directory aside and start it");
+      add(kind::refusal, "node {} at {} was removed: leave it out, or move its data directory aside and start it");
     else if (is_present)
       add(kind::move, "move node {} to {}");
     else if (present)

@@ -15,7 +15,7 @@ namespace {
 std::optional<std::string> quorum_problem(const change_context& node, const configuration& next, const node_set& reachable) {
   if (auto why = missing_quorum(node.latest(), reachable))
     return "the current members cannot decide the change: " + *why
-           + "; start the missing nodes, or run synod-ctl restore if their disks are lost";
+           + "; start the missing nodes, or restore the cluster if their disks are lost";
   if (auto why = missing_quorum(next, reachable))
     return "no majority would be left: " + *why;
   return std::nullopt;
@@ -33,8 +33,8 @@ std::optional<std::string> invalid_address(const change_context& node, const con
                          entry.host, entry.port);
     for (auto& other : next.nodes())
       if (other.id != entry.id && has_same_address(other, entry))
-        return fmt::format("the address {1}:{2} belongs to node {0}; if that node is lost, run synod-ctl remove-node {0} first",
-                           other.name, entry.host, entry.port);
+        return fmt::format("the address {1}:{2} belongs to node {0}; if that node is lost, remove node {0} first", other.name,
+                           entry.host, entry.port);
   }
   return std::nullopt;
 }
@@ -56,7 +56,7 @@ std::optional<std::string> lagging_replica(const change_context& node, const con
   for (auto replica : next.replicas()) {
     auto link = node.links.all().find(replica);
     if (!node.members.is_member(replica) && (link == node.links.all().end() || !link->second.has_caught_up))
-      return fmt::format("node {} is catching up: synod-ctl status shows its progress", next.find(replica)->name);
+      return fmt::format("node {} is catching up: the cluster's status shows its progress", next.find(replica)->name);
   }
   return std::nullopt;
 }
@@ -124,7 +124,7 @@ change_step change_answer::make() {
   else if (request_.isMoveLeader())
     move_leader();
   else if (!node_.self.has("replica"))
-    finish(outcome::REFUSED, "this node has no replica: choose another node (with synod-ctl: --node)");
+    finish(outcome::REFUSED, "this node has no replica: choose another node");
   else if (request_.isRaiseVersion())
     raise_version();
   else if (request_.isReleaseEngine())
@@ -158,7 +158,7 @@ void change_answer::apply(const configuration& file) {
   for (auto& step : plan)
     text += (text.empty() ? "" : "\n") + step.text;
   if (auto unlisted = member_names(node_.latest(), [&](auto& entry) { return !file.find(entry.name); }); !unlisted.empty())
-    text += "\nmembers that the cluster file lacks stay until synod-ctl remove-node: " + unlisted;
+    text += "\nmembers that the cluster file lacks stay until you remove them: " + unlisted;
   if (request_.getIsDryRun())
     return finish(std::ranges::contains(plan, kind::refusal, &planned_change::what) ? outcome::REFUSED : outcome::DONE, text);
   node_set lost; // The operator removes these members next, and that command waits for enough snapshots.
@@ -199,7 +199,7 @@ void change_answer::move(const std::vector<planned_change>& plan) {
 
 void change_answer::admit(const planned_change& step) {
   if (!node_.members.is_member(node_.self.id)) // A node that was just added may learn that a little later.
-    return wait_or_refuse("this node is not a member: choose another node (with synod-ctl: --node)");
+    return wait_or_refuse("this node is not a member: choose another node");
   auto& name = step.node.name;
   auto joiners = node_.links.joiners_named(name);
   auto joiner = std::ranges::find(joiners, step.node.id, &member::id);
@@ -209,7 +209,7 @@ void change_answer::admit(const planned_change& step) {
   if (joiner == joiners.end())
     return wait_or_refuse(fmt::format("node {} has not connected to node {}: check its log", name, node_.self.name));
   if (!has_same_roles(*joiner, step.node))
-    return finish(outcome::REFUSED, fmt::format("node {} runs with other roles than in the cluster file", name));
+    return finish(outcome::REFUSED, fmt::format("node {} runs with other roles than requested", name));
   if (auto* old = node_.latest().find(name)) {
     if (node_.has_voted_as_copy(old->id)) // Scripts repeat apply, so it must not end this alarm.
       return finish(outcome::REFUSED, voting_copy_error(name));
@@ -246,7 +246,7 @@ void change_answer::remove(const std::string& name) {
 
 void change_answer::propose(const configuration& next, const std::string& purpose) {
   if (!node_.members.is_member(node_.self.id))
-    return finish(outcome::REFUSED, "this node is not a member: choose another node (with synod-ctl: --node)");
+    return finish(outcome::REFUSED, "this node is not a member: choose another node");
   auto refusal = refusal_of(next, node_, active_since());
   if (!refusal) {
     proposed_ = next.number();
@@ -312,15 +312,15 @@ void change_answer::move_leader() {
 
 void change_answer::release_engine() {
   if (!node_.members.is_member(node_.self.id))
-    return finish(outcome::REFUSED, "this node is not a member: choose another node (with synod-ctl: --node)");
+    return finish(outcome::REFUSED, "this node is not a member: choose another node");
   if (node_.engine == 0)
     return finish(outcome::REFUSED, "the state machine has no engine, such as SQLite, whose version the cluster fixes");
   if (!confirm_members())
     return;
   if (!node_.engine_in_use().is_released())
     return propose_engine(0);
-  finish(outcome::DONE, "the engine is released, and writes are refused; run synod-ctl compare-states, restart each node with "
-                        "the new version, and run synod-ctl raise-version");
+  finish(outcome::DONE, "the engine is released, and writes are refused; compare the states, restart each node with "
+                        "the new version, and raise the version");
 }
 
 /// Returns false, and sets the reply, while the engine may be released.
@@ -350,9 +350,10 @@ void change_answer::propose_engine(engine_version wanted) {
   if (!missing.empty() && is_patient())
     return wait("checking that the replicas respond");
   if (wanted == 0 ? !missing.empty() : 2 * missing.size() > replicas.size())
-    return finish(outcome::REFUSED, fmt::format("these replicas do not answer: {}; synod-ctl status shows whether the engine is "
-                                                "released",
-                                                fmt::join(missing, ", ")));
+    return finish(outcome::REFUSED,
+                  fmt::format("these replicas do not answer: {}; the cluster's status shows whether the engine is "
+                              "released",
+                              fmt::join(missing, ", ")));
   wait(wanted == 0 ? "the release of the engine is proposed" : "engine version " + engine_text(wanted) + " is proposed");
   builder<schema::Raise> raise;
   node_.engine_in_use().followed_by(wanted).write(*raise);
@@ -364,7 +365,7 @@ void change_answer::propose_engine(engine_version wanted) {
 /// moment. Every poll repeats the checks, so that a replica that goes back meanwhile stops further proposals.
 void change_answer::raise_version() {
   if (!node_.members.is_member(node_.self.id))
-    return finish(outcome::REFUSED, "this node is not a member: choose another node (with synod-ctl: --node)");
+    return finish(outcome::REFUSED, "this node is not a member: choose another node");
   if (!resume_engine())
     return;
   auto& members = node_.latest();

@@ -30,12 +30,12 @@ std::optional<healing::delay> healing::delay_of(const member& old, const member&
   if (node.has_voted_as_copy(old.id)) // A replacement would end the alarm older-copy-voted.
     return delay{true, voting_copy_error(old.name)};
   if (!has_same_address(old, successor) || !has_same_roles(old, successor))
-    return delay{true, "it has another address or other roles; run synod-ctl apply, or stop the new node"};
+    return delay{true, "it has another address or other roles; add the node, or stop the new node"};
   if (!node.config.self_healing)
-    return delay{true, "self-healing is off; run synod-ctl apply"};
+    return delay{true, "self-healing is off; add the node"};
   if (replaced_at_.contains(old.name) && node.now - replaced_at_.at(old.name) < node.config.healing_interval)
-    return delay{true, "the previous replacement was less than healing-interval ago; check that its volume is mounted, and run "
-                       "synod-ctl apply"};
+    return delay{
+      true, "the previous replacement was less than healing-interval ago; check that its volume is mounted, and add the node"};
   if (node.links.found_instead_of(old.id) != successor.id) // Any process can announce an address.
     return delay{false, fmt::format("it must first answer at {}:{}; if it runs elsewhere, stop it", old.host, old.port)};
   if (auto refusal = refusal_of(with_member(node.latest(), successor), node))

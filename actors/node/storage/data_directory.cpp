@@ -93,7 +93,7 @@ std::optional<std::string> data_directory::check_format(schema::Identity::Reader
     return std::nullopt;
   auto* advice = found > format_version ? "keep the directory, and use it with the later release that wrote it"
                  : can_restore(identity)
-                   ? "stop all nodes, and run synod-ctl restore with their directories and a new one (see upgrades.md)"
+                   ? "stop all nodes, and restore the cluster from their directories into a new one (see upgrades.md)"
                    : "keep the directory, and use it with the program that wrote it";
   return fmt::format("has format version {}, but a node of this release needs version {}; {}", found, format_version, advice);
 }

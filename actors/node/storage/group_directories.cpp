@@ -103,9 +103,8 @@ caf::error forget_other_group_count(disk& files, const cluster& file, const std:
 
 caf::error check_group_directories(disk& files, const cluster& file, const std::string& node,
                                    const std::filesystem::path& parent) {
-  constexpr auto* advice =
-    "Only a backup and synod-ctl restore change the number of groups; after that, --data-dir must name the "
-    "directory that the restore has created";
+  constexpr auto* advice = "Only a backup and a restore change the number of groups; after that, the data directory must be the "
+                           "one that the restore has created";
   auto has_identity = path_exists(parent / data_directory::identity_file);
   if (!has_identity)
     return has_identity.error();
@@ -120,8 +119,8 @@ caf::error check_group_directories(disk& files, const cluster& file, const std::
     return groups.error();
   for (auto& [group, path] : *groups) {
     if (!has_groups(file))
-      return invalid_input(
-        fmt::format("{}: has the directories of groups, but the cluster file has no key 'groups'. {}", parent.string(), advice));
+      return invalid_input(fmt::format("{}: has the directories of groups, but the node's settings have no key 'groups'. {}",
+                                       parent.string(), advice));
     auto stored = read_stored_member(files, path);
     if (!stored)
       return stored.error();
@@ -139,8 +138,8 @@ caf::error check_group_directories(disk& files, const cluster& file, const std::
                                                                : "Check the names, and which volume is mounted"));
     if (!runs_group(*file.find(node), group) && identity->getClusterId() != 0 && !stored->members.has_left())
       return invalid_input(fmt::format(
-        "{0}: node '{1}' may still be a member of group {2}, but the cluster file does not give it that group. List the group "
-        "again until synod-ctl --group={2} remove-node {1} has succeeded. If it already has, delete this directory",
+        "{0}: node '{1}' may still be a member of group {2}, but its settings do not give it that group. List the group "
+        "again until you have removed the node from it. If you already have, delete this directory",
         path.string(), node, group));
   }
   return caf::none;

@@ -192,9 +192,9 @@ std::optional<std::string> membership::role_mismatch(const cluster& file, node_i
     return std::nullopt;
   for (auto* role : {"acceptor", "leader", "replica"})
     if (known->has(role) != own->has(role))
-      return fmt::format("node '{}' has {}role {} in the cluster file, unlike in configuration {}: undo that edit. To change the "
+      return fmt::format("node '{}' has {}role {} in its settings, unlike in configuration {}: undo that edit. To change the "
                          "roles acceptor, leader or replica, the other nodes must serve without this one: then move its data "
-                         "directory aside, keep that, start the node, and run synod-ctl apply",
+                         "directory aside, keep that, start the node, and add it",
                          own->name, own->has(role) ? "" : "no ", role, number());
   return std::nullopt;
 }
@@ -207,12 +207,12 @@ std::vector<std::string> membership::address_mismatches(const cluster& file, nod
     auto decided = known ? to_string(endpoint{known->host, known->port}) : here;
     if (decided == here)
       continue;
-    all.push_back(
-      node.id == self
-        ? fmt::format("this node listens at {} (cluster file), but other nodes first try {}, so it connects only to the "
-                      "addresses in its cluster file; to update the configuration, run synod-ctl apply",
-                      here, decided)
-        : fmt::format("node {} is at {} in the cluster file, and at {} in configuration {}", node.name, here, decided, number()));
+    all.push_back(node.id == self
+                    ? fmt::format("this node listens at {}, but other nodes first try {}, so it connects only to the "
+                                  "addresses in its settings; to update the configuration, add the node with its new address",
+                                  here, decided)
+                    : fmt::format("node {} is at {} in this node's settings, and at {} in configuration {}", node.name, here,
+                                  decided, number()));
   }
   return all;
 }
@@ -230,10 +230,10 @@ std::optional<std::string> membership::contradiction(const cluster& file) const 
   return std::nullopt;
 }
 
-std::string removed_node_error(const std::string& name, const std::filesystem::path& directory, bool is_from_program) {
+std::string removed_node_error(const std::string& name, const std::filesystem::path& directory) {
   return fmt::format("{}: node '{}' was removed from the cluster and has left. To add this host again, move the data directory "
-                     "aside, start the node, and {}",
-                     directory.string(), name, is_from_program ? "call add_node() on a member" : "run synod-ctl apply");
+                     "aside, start the node, and add it",
+                     directory.string(), name);
 }
 
 } // namespace synod

@@ -104,6 +104,6 @@ bool trusts_stored_address(const configurations& all, node_id self, const endpoi
 bool contradict(const configurations& first, const configurations& second);
 
 /// Returns the reason why a node that has left cannot start.
-std::string removed_node_error(const std::string& name, const std::filesystem::path& directory, bool is_from_program = false);
+std::string removed_node_error(const std::string& name, const std::filesystem::path& directory);
 
 } // namespace synod

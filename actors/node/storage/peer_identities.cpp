@@ -185,25 +185,24 @@ std::string older_copy_error(const std::string& node) {
     node);
 }
 
-std::string second_cluster_error(const std::filesystem::path& mark, bool is_from_program) {
+std::string second_cluster_error(const std::filesystem::path& mark) {
   return fmt::format(
     "{}: is a copy from before the cluster has grown, and would serve as a second cluster. It may have acknowledged writes that "
-    "the cluster lacks, so keep it. To join the cluster, move the directory aside, {}. If the other nodes have no majority, "
+    "the cluster lacks, so keep it. To join the cluster, move the directory aside, list a running member in the node's settings, "
+    "and start the node. If the other nodes have no majority, "
     "restore the cluster from their directories, without this one. Only if this directory is the real one, "
     "stop the nodes that have joined its copy, and delete the file {}",
     mark.parent_path().string(),
-    is_from_program ? "list a running member in cluster_options::nodes, and start the node"
-                    : "update the cluster file, and start the node",
+
     mark.string());
 }
 
 std::string voting_copy_error(const std::string& node) {
-  return fmt::format(
-    "node {0} has taken part with an older copy of its data directory, so acknowledged writes may have been "
-    "lost; delete no data directory. If no majority serves, stop all nodes, and run synod-ctl restore with all "
-    "directories. Otherwise run synod-ctl compare-states, and check the data; then run synod-ctl remove-node {0}, "
-    "move its directory aside, start the node, and run synod-ctl apply",
-    node);
+  return fmt::format("node {0} has taken part with an older copy of its data directory, so acknowledged writes may have been "
+                     "lost; delete no data directory. If no majority serves, stop all nodes, and restore the cluster from all "
+                     "directories. Otherwise compare the states, and check the data; then remove node {0}, "
+                     "move its directory aside, start the node, and add it",
+                     node);
 }
 
 } // namespace synod

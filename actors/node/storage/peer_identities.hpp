@@ -149,7 +149,7 @@ void write(const directory_history& source, capnp::List<schema::Start>::Builder 
 std::string older_copy_error(const std::string& node);
 
 /// The error text for a directory that has `data_directory::second_cluster_file`.
-std::string second_cluster_error(const std::filesystem::path& mark, bool is_from_program);
+std::string second_cluster_error(const std::filesystem::path& mark);
 /// The problem text for a node that has taken part with an older copy of its data directory.
 std::string voting_copy_error(const std::string& node);
 

@@ -79,7 +79,7 @@ bool comparison_service::judge() {
   auto result = verdict();
   if (result == state_comparison::verdict::disputed
       && std::exchange(logged_dispute_, digests_.own().slot_out) != digests_.own().slot_out)
-    host_.log().warn("replica: the state before slot {0} differs from that of node {1}; see synod-ctl status; slot={0}", slot,
+    host_.log().warn("replica: the state before slot {0} differs from that of node {1}; see the cluster's status; slot={0}", slot,
                      differing_replicas());
   if (result != state_comparison::verdict::outvoted || is_quarantined())
     return false;

@@ -26,7 +26,7 @@ std::string for_standstill(const stuck_replica& replica) {
   auto seconds = std::chrono::ceil<std::chrono::seconds>(found.ends_at.value_or(replica.now) - replica.now).count();
   auto when = seconds > 0 ? fmt::format("in {} s", seconds) : "now";
   auto restore =
-    fmt::format("stop all nodes and run synod-ctl restore --fail-slot={} with their data directories, which gives up "
+    fmt::format("stop all nodes and restore the cluster from their data directories with fail-slot={}, which gives up "
                 "the command and the later ones of its slot, even if they were acknowledged",
                 id.slot);
   if (found.performed_by)

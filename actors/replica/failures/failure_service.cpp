@@ -46,7 +46,7 @@ failure_service::failure_service(replica_actor::base& actor, environment& host, 
                      "happens again at this command, it counts as interrupted; {}",
                      to_string(earlier->operation));
   if (!stored.why_no_page.empty())
-    host_.log().warn("replica: cannot keep a page of shared memory: {}; see synod-ctl status", stored.why_no_page);
+    host_.log().warn("replica: cannot keep a page of shared memory: {}; see the cluster's status", stored.why_no_page);
 }
 
 void failure_service::stop(bool is_clean) {
@@ -258,7 +258,7 @@ void failure_service::log_standstill() {
   auto found = standstill();
   if (!found || std::exchange(logged_, found->subject.operation) == found->subject.operation)
     return;
-  host_.log().error("replica: is stuck at the command '{}', which {} here; see synod-ctl status; {}", name_of(logged_),
+  host_.log().error("replica: is stuck at the command '{}', which {} here; see the cluster's status; {}", name_of(logged_),
                     text_of(found->subject.cause), to_string(logged_));
 }
 

@@ -40,7 +40,7 @@ std::optional<std::string> replicated_state::cannot_use_engine(engine_choice wan
     return std::nullopt;
   return fmt::format(
     "needs the engine {0} {1}, but this program has {0} {2}, which may compute other results; start this node with "
-    "{0} {1}; a change of the version starts with synod-ctl release-engine",
+    "{0} {1}; to change the version, first release the engine",
     name, engine_text(wanted.version), engine_text(version));
 }
 

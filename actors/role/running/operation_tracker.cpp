@@ -183,13 +183,13 @@ void operation_tracker::wait_while(note_stage stage) const noexcept {
 }
 
 std::string_view operation_tracker::advice(slot_number slot, std::span<char> buffer) const noexcept {
-  auto end = facts_in(page_).can_fail
-               ? fmt::format_to_n(buffer.data(), buffer.size(),
-                                  "a command that stops every replica fails after their restart; otherwise see synod-ctl status")
-               : fmt::format_to_n(buffer.data(), buffer.size(),
-                                  "if this command keeps stopping the cluster, stop all nodes and run synod-ctl restore "
-                                  "--fail-slot={}",
-                                  slot);
+  auto end =
+    facts_in(page_).can_fail
+      ? fmt::format_to_n(buffer.data(), buffer.size(),
+                         "a command that stops every replica fails after their restart; otherwise see the cluster's status")
+      : fmt::format_to_n(buffer.data(), buffer.size(),
+                         "if this command keeps stopping the cluster, stop all nodes and restore the cluster with fail-slot={}",
+                         slot);
   return {buffer.data(), end.out};
 }
 
@@ -204,7 +204,7 @@ std::string operation_tracker::advice_while_running() const {
   if (found && facts_in(page_).can_fail && !facts_in(page_).is_performed_elsewhere && found->id < first_frontier(page_, before_))
     return fmt::format(
       "{}; it cannot fail, because it may have been acknowledged; if it stops all replicas for good, stop all nodes, "
-      "and run synod-ctl restore --fail-slot={}, which also gives up the later commands of that slot",
+      "and restore the cluster with fail-slot={}, which also gives up the later commands of that slot",
       patience, found->id.slot);
   if (!found || (facts_in(page_).can_fail && found->time_limit.count() == 0))
     return patience;

@@ -146,7 +146,7 @@ std::vector<node_description> nodes_to_ask(node_connections& connections, const 
         nodes.back().address = listed->address;
       if (!listed && any_has_moved)
         connections.exclude(nodes.back(),
-                            "nodes have moved, so only the addresses of the cluster file are tried, and it lacks this node");
+                            "nodes have moved, so only the listed addresses are tried, and the list lacks this node");
     }
     if (auto* named = file.find(only))
       running.push_back(*named);

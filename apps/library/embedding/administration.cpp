@@ -299,7 +299,7 @@ std::string add_node(process& host, const std::string& node, const cluster_node&
       known.empty() || !known.latest().replicas().contains(own->getId()))
     throw not_performed{"only a member with a replica can add a node, and node " + node + " is none"};
   member wanted{0, added.name, where->host, where->port, added.roles};
-  std::string problem; // The node's own refusal would speak of a cluster file.
+  std::string problem; // The node's own refusal would name no field.
   node_id last_seen = 0;
   auto identify = [&](caf::scoped_actor& self) {
     ctl::node_connection other{self, present_config(host), *where};

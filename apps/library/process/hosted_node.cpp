@@ -79,7 +79,7 @@ void log_listening(spdlog::logger& log, const char* callers, const endpoint& wan
   log.info("listening for {}: address={}", callers, to_string(bound));
   if (is_loopback(bound.host) && !is_loopback(wanted.host))
     log.warn("the name {0} resolves to the loopback address {1} on this host (see /etc/hosts), so {2} on other hosts cannot "
-             "connect; add {3} = \"0.0.0.0\" to this node in the cluster file; host={0} address={4}",
+             "connect; add {3} = \"0.0.0.0\" to this node's settings; host={0} address={4}",
              wanted.host, bound.host, callers, key, to_string(bound));
 }
 
@@ -432,7 +432,7 @@ void hosted_node::spawn_node() {
     else
       exit(why
              + ". Otherwise put the latest directory back. If that is lost and a majority serves, move this one aside, keep "
-               "it, start the node, and run synod-ctl apply",
+               "it, start the node, and add it",
            exit_status::bad_arguments);
   };
   caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown); // The waiting node, if any, has served the HTTP port until now.

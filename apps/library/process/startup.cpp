@@ -89,7 +89,7 @@ caf::error startup::load(disk& files, bool reads_log) {
     return caf::none;
   if (auto differs = disagreement(directory_.shared_settings(), shared_settings_of(*file_)))
     return invalid_input(
-      fmt::format("{}: was created with \"{}\", but the cluster file says \"{}\". Undo this edit: leases, window, "
+      fmt::format("{}: was created with \"{}\", but the node's settings say \"{}\". Undo this edit: leases, window, "
                   "session lifetime and state machine options are fixed",
                   path().string(), differs->first, differs->second));
   lost_file_ = directory_.defect() ? caf::error{} : find_lost_file(files, directory_);
@@ -106,14 +106,12 @@ caf::error startup::load(disk& files, bool reads_log) {
   else if (is_unreadable(lost_file_) && (!file_->self_healing || rule().peers().empty()))
     return runtime_failure(*defect()
                            + ". The next start may succeed. If the error lasts, replace this node while a majority runs, or else "
-                             "run synod-ctl restore --past-gaps");
+                             "restore the cluster with past-gaps");
   else if (!file_->self_healing || rule().peers().empty())
-    return invalid_input(fmt::format("{}. Put the latest data directory back. If it is lost and a majority runs, move this one "
-                                     "aside, {}. Otherwise run synod-ctl restore",
-                                     *defect(),
-                                     file_->is_from_program
-                                       ? "list a running member in cluster_options::nodes, start the node, and call add_node()"
-                                       : "start the node, and run synod-ctl apply"));
+    return invalid_input(
+      *defect()
+      + ". Put the latest data directory back. If it is lost and a majority runs, move this one "
+        "aside, list a running member in the node's settings, start the node, and add it. Otherwise restore the cluster");
   return caf::none;
 }
 
@@ -135,9 +133,9 @@ std::optional<std::string> startup::defect() const {
 
 std::optional<std::string> startup::refusal() const {
   if (directory_.is_second_cluster())
-    return second_cluster_error(path() / data_directory::second_cluster_file, file_->is_from_program);
+    return second_cluster_error(path() / data_directory::second_cluster_file);
   if (members_.is_retired(*file_->find(name_)))
-    return removed_node_error(name_, path(), file_->is_from_program);
+    return removed_node_error(name_, path());
   return std::nullopt;
 }
 

@@ -190,7 +190,7 @@ restored_backup restore_from_backup(const restore_tools& tools, const cluster& f
   auto config = restored_cluster(tools, file);
   check_target(tools.files, directory);
   if (described.origin.machine != config.state_machine)
-    throw cannot_restore(backup, fmt::format("was written by state machine '{}', but the cluster file says '{}'",
+    throw cannot_restore(backup, fmt::format("was written by state machine '{}', but the node's settings say '{}'",
                                              described.origin.machine, config.state_machine));
   auto held = hash_slot_range::of_cluster(described.origin.cluster), needed = hash_slot_range::of_cluster(config.name);
   if (!held.contains(needed))

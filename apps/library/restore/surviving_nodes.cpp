@@ -49,7 +49,7 @@ caf::expected<surviving_node> read_surviving_node(disk& files, const std::filesy
     return node;
   // The state machine must compute the same state again, so its options must not differ.
   if (auto differs = disagreement(identity->getSharedSettings().cStr(), shared_settings_of(file)))
-    return invalid_input(fmt::format("{}: was created with \"{}\", but the cluster file says \"{}\"", directory.string(),
+    return invalid_input(fmt::format("{}: was created with \"{}\", but the node's settings say \"{}\"", directory.string(),
                                      differs->first, differs->second));
   for (auto entry : identity->getRequiredEntries())
     if (std::find(names->begin(), names->end(), entry.cStr()) == names->end())

@@ -100,12 +100,12 @@ public:
     auto& gaps = report_.gaps;
     if (!gaps.empty() && !options_.past_gaps)
       throw host_failure(
-        fmt::format("stopped at a gap ({}): nothing was created; --past-gaps continues after gaps", gaps.front().text));
+        fmt::format("stopped at a gap ({}): nothing was created; the option past-gaps continues after gaps", gaps.front().text));
     if (report_.snapshot.empty() && slots_.size() == 0)
       throw host_failure("nothing to restore: there is neither a snapshot nor an accepted slot");
     for (auto slot : options_.fail_slots)
       if (!slots_.has(slot))
-        throw host_failure(fmt::format("--fail-slot: slot {} is not among the accepted ones", slot));
+        throw host_failure(fmt::format("fail-slot: slot {} is not among the accepted ones", slot));
     // Skips a gap after the snapshot, which may be too large to fill.
     auto first = report_.snapshot.empty() ? 1 : slots_.first().value_or(report_.slot_out);
     if (auto lost = slots_.end() - first - slots_.size(); lost > max_lost_slots)
@@ -188,8 +188,8 @@ private:
     if (!can_open && !all.empty() && all.back().node == &node) // The operator has exported it.
       return;
     if (!can_open)
-      unreadable_databases_.push_back(fmt::format("{}: is a database, which only the state machine '{}' can read; to use it, run "
-                                                  "that node's usual command once with --export-state",
+      unreadable_databases_.push_back(fmt::format("{}: is a database, which only the state machine '{}' can read; to use it, "
+                                                  "start that node once with the option export-state",
                                                   (directory / state_directory::name).string(), file_.state_machine));
     else
       find_database(node, is_trusted, all);
@@ -223,7 +223,7 @@ private:
         return;
       }
     if (has_later_database)
-      throw host_failure(fmt::format("--fail-slot: it is too late for slot {}: the database has committed it; restore a backup "
+      throw host_failure(fmt::format("fail-slot: it is too late for slot {}: the database has committed it; restore a backup "
                                      "from before that slot",
                                      *options_.fail_slots.begin()));
   }
@@ -256,7 +256,7 @@ private:
     slots_.select(state_.slot_out, acceptors / 2 + 1);
     if (has_later_snapshot_ && !slots_.has(state_.slot_out))
       throw host_failure(
-        fmt::format("--fail-slot: it is too late for slot {}: the snapshots contain its effects, and the log before them "
+        fmt::format("fail-slot: it is too late for slot {}: the snapshots contain its effects, and the log before them "
                     "is gone; name all surviving directories, or restore a backup from before that slot",
                     *options_.fail_slots.begin()));
     report_.warnings.insert(report_.warnings.end(), slots_.harmless_damage().begin(), slots_.harmless_damage().end());
@@ -319,7 +319,7 @@ private:
         report_.warnings.push_back(
           fmt::format("slot {0}: the command '{1}' {2} on node {3}. The new cluster will perform it, and will never fail it by "
                       "itself. If it stops the new node too, correct the program or use a larger host. To give the command up, "
-                      "even if it was acknowledged, restore again with --fail-slot={0}",
+                      "even if it was acknowledged, restore again with fail-slot={0}",
                       id.slot, text_of_operation(*all, unwrap_), text_of(cause), found.node));
   }
 

@@ -160,7 +160,7 @@ void majority_is_wiped(scripted_cluster& cluster) {
   cluster.wait(15s);
   for (auto one : {a, b, c})
     cluster.check(cluster.readiness(one) != "ok" && cluster.host(one).members().number() == 0, "no node serves or is replaced");
-  expect_problem(cluster, a, "synod-ctl restore");
+  expect_problem(cluster, a, "restore the cluster");
   auto restored = cluster.restore({cluster.host(a).disk().copy(), cluster.host(c).disk().copy()}, false);
   cluster.expect(cluster.start(restored), "GET started", "yes");
 }
@@ -181,7 +181,7 @@ void bootstrap_is_explicit(scripted_cluster& cluster) {
     cluster.kill(one);
   wipe(cluster, {a, b, c});
   expect_waiting(cluster, {a, b, c});
-  for (auto* way_out : {"volumes", "synod-ctl restore", "synod-ctl init"})
+  for (auto* way_out : {"volumes", "restore the cluster", "bootstrap it"})
     expect_problem(cluster, c, way_out);
   for (auto one : {a, b, c}) { // Each permission expires before the next one.
     permit_bootstrap(cluster, {one});

@@ -287,7 +287,7 @@ void restore_fails_unfinished(scripted_cluster& cluster) {
   cluster.send(0, "DEL risky:1");
   cluster.wait_until("both nodes crash", 5s, [&] { return !cluster.host(0).runs() && !cluster.host(1).runs(); });
   auto unproven = cluster.restore(survivors_of(cluster), false);
-  cluster.check(unproven.report.failed == 0 && warns_of(unproven, "--fail-slot="),
+  cluster.check(unproven.report.failed == 0 && warns_of(unproven, "fail-slot="),
                 "c may be an older copy, so the operator decides");
   for (node at = 0; at < 3; ++at)
     cluster.start(at);
@@ -391,7 +391,7 @@ void restored_write_never_fails(scripted_cluster& cluster) {
   auto alone = cluster.start(restored);
   cluster.wait(200s);
   cluster.check(failures_at(cluster, alone) == 0, "the acknowledged command has not failed");
-  await_stuck(cluster, alone, "restore --fail-slot=");
+  await_stuck(cluster, alone, "with fail-slot=");
   cluster.terminate(alone);
   auto again = cluster.restore({cluster.host(alone).disk().copy()}, false);
   cluster.check(again.report.failed == 0 && warns_of(again, "'DEL risky:1' has crashed"), "a second restore names the command");

@@ -128,7 +128,7 @@ void alarm_outlasts_empty_disk(scripted_cluster& cluster) {
   older_copy_is_noticed_late(cluster);
   cluster.join_as(b, true);
   cluster.wait(8s);
-  cluster.ctl_fails("apply d", "remove-node b");
+  cluster.ctl_fails("apply d", "remove node b");
   cluster.check(contains(cluster.problems(c), "older-copy-voted"), "the alarm stays");
   cluster.ctl("remove-node b");
   cluster.ctl("apply d");
@@ -172,7 +172,7 @@ void lost_disk_is_replaced(scripted_cluster& cluster) {
   cluster.host(c).destroy();
   auto new_c = cluster.join_as(c, false);
   cluster.wait(25s);
-  cluster.check(contains(cluster.problems(a), "another address or other roles; run synod-ctl apply"), "status names the remedy");
+  cluster.check(contains(cluster.problems(a), "another address or other roles; add the node"), "status names the remedy");
   cluster.ctl("apply a b e");
   cluster.ctl("apply a b e"); // The same command changes nothing.
   cluster.host(stray).destroy();

@@ -153,7 +153,7 @@ void successor_has_other_roles(scripted_cluster& cluster) {
   cluster.join_as(c, true);
   cluster.wait(6s);
   expect_changes(cluster, 0);
-  expect_problem(cluster, a, "other roles; run synod-ctl apply");
+  expect_problem(cluster, a, "other roles; add the node");
   cluster.ctl("apply d");
   expect_changes(cluster, 1);
 }
@@ -163,7 +163,7 @@ void healing_is_off(scripted_cluster& cluster) {
   wipe(cluster, c);
   cluster.wait(6s);
   expect_changes(cluster, 0);
-  expect_problem(cluster, a, "self-healing is off; run synod-ctl apply");
+  expect_problem(cluster, a, "self-healing is off; add the node");
   cluster.ctl("apply a b c");
   await_healing(cluster, c, 1s);
 }

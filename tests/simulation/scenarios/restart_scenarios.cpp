@@ -241,7 +241,7 @@ void restored_node_waits_for_acceptor(scripted_cluster& cluster) {
   cluster.expect(restored, "GET started", "yes");
   expect_text(cluster, cluster.reply_to(cluster.send(restored, "SET key value")), "NOREPLICAS");
   cluster.wait(1s);
-  expect_text(cluster, cluster.reply_to(cluster.send(restored, "SET key value")), "synod-ctl apply");
+  expect_text(cluster, cluster.reply_to(cluster.send(restored, "SET key value")), "start the other nodes and add them");
   expect_text(cluster, cluster.readiness(restored), "ok");
   expect_text(cluster, cluster.readiness(restored, true), "restored: ");
   restart_with(*alone);

@@ -217,7 +217,7 @@ void roll_all_back(scripted_cluster& cluster, duration spacing) {
 }
 
 void follow_the_advice(scripted_cluster& cluster, std::optional<kind> gap) {
-  auto advises = [&](auto node) { return contains(cluster.host(node).exit_reason(), "run synod-ctl restore"); };
+  auto advises = [&](auto node) { return contains(cluster.host(node).exit_reason(), "restore the cluster"); };
   cluster.wait_until("a and b exit, and advise a restore", 10s, [&] { return advises(a) && advises(b); });
   cluster.kill(c);
   auto restored = cluster.restore({survivor(cluster, a), survivor(cluster, b), survivor(cluster, c)}, gap.has_value());

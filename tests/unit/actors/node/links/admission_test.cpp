@@ -55,7 +55,7 @@ TEST_CASE_FIXTURE(fixture, "without auto-bootstrap, a bootstrap needs the permis
   subject = admission{{file, "a", 77}};
   auto bootstraps = [&](const admission::answers& all) { return subject.on_poll(all) || subject.on_poll(all); };
   CHECK_FALSE(bootstraps(permitted));
-  CHECK(subject.reason().ends_with("run synod-ctl init"));
+  CHECK(subject.reason().ends_with("bootstrap it"));
   subject.permit_bootstrap(true);
   CHECK_FALSE(bootstraps(both_empty()));
   CHECK(bootstraps(permitted));

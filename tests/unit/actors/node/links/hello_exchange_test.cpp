@@ -78,7 +78,7 @@ TEST_CASE("a member must announce its stored address or the one in the receiver'
   side a{"a"}, b{"b"}, clone{"b", moved};
   CHECK_FALSE(a.subject->check_address(*b.subject->opening(), *moved));
   CHECK_FALSE(a.subject->check_address(*clone.subject->opening(), *moved));
-  CHECK(has(a.subject->check_address(*clone.subject->opening(), *three_and_a_gateway()), "synod-ctl apply with the new address"));
+  CHECK(has(a.subject->check_address(*clone.subject->opening(), *three_and_a_gateway()), "add it with the new address"));
 }
 
 TEST_CASE("a node that has joined a copy of the cluster is refused by the original") {
@@ -109,7 +109,7 @@ TEST_CASE("a node with another cluster, other settings or a member's id is refus
   };
   side a{"a"};
   CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.name = "other"; })}), "cluster 'other'"));
-  CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.state_machine = "bank"; })}), "the cluster files differ"));
+  CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.state_machine = "bank"; })}), "the nodes' settings differ"));
   CHECK(has(a.refusal_for({"b", changed([](cluster& config) { config.id = 1; })}), "bootstrapped or restored separately"));
   CHECK(has(a.refusal_for({"z", changed([](cluster& config) { config.nodes[1].name = "z"; })}), "belongs to another node"));
   CHECK(has(a.refusal_for(a), "belongs to another node"));

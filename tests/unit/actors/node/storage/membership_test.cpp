@@ -103,8 +103,8 @@ TEST_CASE_FIXTURE(fixture, "differences between the cluster file and the decided
   file.nodes[0].address.port = 1;
   auto moved = subject.address_mismatches(file, 0);
   REQUIRE(moved.size() == 1);
-  CHECK(moved[0].starts_with("node a is at 127.0.0.1:1 in the cluster file, and at 127.0.0.1:7301 in configuration 1"));
-  CHECK(subject.address_mismatches(file, file.find("a")->id).at(0).ends_with("synod-ctl apply"));
+  CHECK(moved[0].starts_with("node a is at 127.0.0.1:1 in this node's settings, and at 127.0.0.1:7301 in configuration 1"));
+  CHECK(subject.address_mismatches(file, file.find("a")->id).at(0).ends_with("add the node with its new address"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a removed node may leave when enough members have snapshots that cover its slots") {
@@ -161,7 +161,7 @@ TEST_CASE_FIXTURE(fixture, "a cluster file that changes the node's Paxos roles i
   CHECK_FALSE(subject.role_mismatch(file, id("a")));
   for (auto& node : file.nodes)
     node.roles = {"replica", "leader", "gateway"};
-  CHECK(subject.role_mismatch(file, id("a")).value().contains("has no role acceptor in the cluster file"));
+  CHECK(subject.role_mismatch(file, id("a")).value().contains("has no role acceptor in its settings"));
 }
 
 TEST_CASE_FIXTURE(fixture, "a node stays removed after its last configuration has been dropped") {

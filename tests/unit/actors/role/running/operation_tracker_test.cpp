@@ -59,7 +59,7 @@ TEST_CASE_FIXTURE(process, "under rules 1, no operation is interrupted or limite
   subject.set_facts({});
   subject.begin(risky);
   CHECK(subject.running()->time_limit == 0ms);
-  CHECK(subject.advice_while_running().ends_with("synod-ctl restore --fail-slot=5"));
+  CHECK(subject.advice_while_running().ends_with("restore the cluster with fail-slot=5"));
   CHECK_FALSE(end(interruption_cause::CRASH).interrupted);
 }
 
@@ -68,7 +68,7 @@ TEST_CASE("a replay has no limits, and does not lower the frontier") {
   replaying.subject.begin(risky);
   CHECK(replaying.subject.running()->time_limit == 0ms);
   CHECK(replaying.subject.frontier() == operation_id{9});
-  CHECK(replaying.subject.advice_while_running().contains("--fail-slot=5"));
+  CHECK(replaying.subject.advice_while_running().contains("fail-slot=5"));
   CHECK(replaying.end(interruption_cause::CRASH).frontier == operation_id{9});
 }
 

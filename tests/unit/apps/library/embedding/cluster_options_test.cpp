@@ -238,7 +238,7 @@ TEST_CASE_FIXTURE(cluster_in_code, "only a member holds a singleton, and a remov
   CHECK_FALSE(job.is_active());
   b.reset();
   auto refusal = error_of<start_error>([&] { b.emplace(counting, options("ba")); });
-  CHECK((has(refusal, "node 'b' was removed from the cluster") && has(refusal, "add_node()") && !has(refusal, "restore")));
+  CHECK((has(refusal, "node 'b' was removed from the cluster") && has(refusal, "and add it") && !has(refusal, "restore")));
 }
 
 TEST_CASE_FIXTURE(cluster_in_code, "a witness restarts with a list that names only itself") {

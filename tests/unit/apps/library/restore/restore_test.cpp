@@ -144,7 +144,7 @@ TEST_CASE_FIXTURE(fixture, "restore refuses a non-empty directory and a backup o
            "and keep it");
   REQUIRE(!files->remove("/data/something"));
   config.state_machine = "other";
-  CHECK(restore() == "/backups/one: was written by state machine 'key-value', but the cluster file says 'other'");
+  CHECK(restore() == "/backups/one: was written by state machine 'key-value', but the node's settings say 'other'");
 }
 
 TEST_CASE_FIXTURE(fixture, "a repeated restore deletes nothing that a node may have used") {

@@ -155,7 +155,7 @@ TEST_CASE_FIXTURE(fixture, "an interrupted command fails only if each replica's 
   }
   REQUIRE(restore({"/a", "/b", "/c"}));
   CHECK(report.failed == (is_proven ? 1 : 0));
-  CHECK(warns_of("--fail-slot=3") == !is_proven);
+  CHECK(warns_of("fail-slot=3") == !is_proven);
 }
 
 TEST_CASE_FIXTURE(fixture, "a restore performs a command during which all nodes were killed once") {
