@@ -1,7 +1,7 @@
 // Runs a function as a singleton.
 #pragma once
 
-#include "synod/apps/library/process/boot_clock.hpp"
+#include "synod/apps/library/boot_clock.hpp"
 #include "synod/apps/library/singleton_election.hpp"
 
 #include <spdlog/logger.h>
