@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import itertools
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -15,11 +16,12 @@ import pytest
 from cluster import BIN, Load, free_ports, wait_until
 
 FOREVER = "?max-age-ms=1000000"
+SECRET = 'a secret with "quotes"'
 
 
 class Servers:
     def __init__(self, directory):
-        self.directory, self.processes = directory, {}
+        self.directory, self.processes, self.secrets = directory, {}, SECRET
         self.ports = {name: dict(zip(("address", "port", "admin"), free_ports(3))) for name in "abc"}
 
     def address(self, name):
@@ -30,13 +32,37 @@ class Servers:
             os.path.join(BIN, "server"),
             *("--name=" + name, "--address=" + self.address(name), "--data-dir=%s/%s" % (self.directory, name)),
             *("--port=%d" % self.ports[name]["port"], "--admin-port=%d" % self.ports[name]["admin"]),
-            *("--member=%s=%s" % (member, self.address(member)) for member in members),
+            *(member if member[0] == "-" else "--member=%s=%s" % (member, self.address(member)) for member in members),
         ]
 
-    def start(self, name, *members):
-        environment = {**os.environ, "CLUSTER_SECRET": 'a secret with "quotes"'}
-        self.processes[name] = subprocess.Popen(self.command(name, *members), env=environment)
+    def seed(self, name):
+        return "--seed=localhost:%d" % self.ports[name]["address"]
+
+    def launch(self, name, *arguments, **how):
+        """Each argument is an option, or the name of a member."""
+        return subprocess.Popen(self.command(name, *arguments), env={**os.environ, "CLUSTER_SECRET": self.secrets}, **how)
+
+    def start(self, name, *arguments):
+        self.processes[name] = self.launch(name, *arguments)
         self.await_status(name, "ready: ")
+
+    def restore(self, name, *arguments):
+        """Returns the exit status and the output."""
+        with self.launch(name, *arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+            output = process.communicate(timeout=90)[0]
+            return process.returncode, output
+
+    def set_aside(self, name):
+        old = "%s/old-%s" % (self.directory, name)
+        os.rename("%s/%s" % (self.directory, name), old)
+        return old
+
+    def write(self, name, keys):
+        for key in keys:
+            assert self.route(name, "PUT", key, "to " + key)[0] == 200
+
+    def missing(self, name, keys):
+        return [key for key in keys if self.route(name, "GET", key)[:2] != (200, "to " + key)]
 
     def kill(self, name):
         self.processes[name].kill()
@@ -65,7 +91,7 @@ class Servers:
 
     def grow(self):
         for name in "bc":
-            self.start(name, "a")
+            self.start(name, self.seed("a"))
             self.await_status("a", "joiner: " + name)
             self.operate("a", "PUT", "/members/" + name, self.address(name))
 
@@ -161,15 +187,94 @@ def test_an_isolated_server_answers_local_reads_while_all_other_requests_wait(se
     wait_until(lambda: servers.route("c", "GET", "shop?max-age-ms=1000")[1] == "host-1", "c is up to date again", 90)
 
 
+def files_in(directory):
+    return {path: path.read_bytes() for path in pathlib.Path(directory).rglob("*") if path.is_file()}
+
+
+@pytest.mark.long
+def test_a_cluster_survives_a_lost_majority_a_killed_restore_and_an_old_node(servers):
+    servers.grow()
+    servers.operate("a", "POST", "/lead")  # Its log has each write, which only a majority needs to have.
+    keys = ["key%d" % number for number in range(300)]
+    servers.write("a", keys)
+    servers.operate("a", "POST", "/compare-states")
+    status, output = servers.restore("b", "--restore=%s/a" % servers.directory, "--past-gaps")
+    assert status == 2 and "node_options::data_directory" in output, output
+    for name in "abc":
+        servers.kill(name)
+    shutil.rmtree(servers.directory + "/b")
+    old_a, old_c = servers.set_aside("a"), servers.set_aside("c")
+    survivor = files_in(old_a)
+
+    arguments = "--restore=" + old_a, servers.seed("b")
+    has_killed = False
+    while not has_killed:  # The restore may finish before the signal.
+        shutil.rmtree(servers.directory + "/a", ignore_errors=True)
+        with servers.launch("a", *arguments) as restore:
+            while restore.poll() is None and not os.path.exists(servers.directory + "/a/acceptor"):
+                pass
+            restore.kill()
+        assert restore.returncode in (0, -signal.SIGKILL)
+        has_killed = not os.path.exists(servers.directory + "/a/identity")
+    status, output = servers.restore("a", *arguments)
+    assert status == 0 and "minority" in output, output
+    assert files_in(old_a) == survivor
+
+    servers.start("a", servers.seed("b"))
+    servers.await_status("a", "only one acceptor")
+    assert servers.route("a", "PUT", "early", "refused")[0] != 200
+    servers.grow()
+    servers.write("b", ["later"])
+
+    servers.kill("c")
+    os.rename(servers.directory + "/c", servers.directory + "/new-c")
+    os.rename(old_c, servers.directory + "/c")
+    servers.start("c", servers.seed("a"))
+    wait_until(lambda: "different-clusters" in servers.operate("a", "GET", "/problems"), "a reports the old node", 90)
+    assert servers.route("c", "PUT", "stale", "lost")[0] != 200
+    assert servers.ask("a", "admin", "GET", "/ok-to-stop")[0] == 503
+    assert servers.missing("b", [*keys, "later"]) == []
+
+
+@pytest.mark.long
+def test_a_cluster_returns_from_a_backup_and_changes_its_secret_while_it_runs(servers):
+    keys, backup = ["key%d" % number for number in range(20)], servers.directory + "/today.backup"
+    servers.write("a", keys)
+    servers.operate("a", "POST", "/backup", backup)
+    servers.kill("a")
+    shutil.rmtree(servers.directory + "/a")
+    assert servers.restore("a", "--restore=" + backup)[0] == 0
+    servers.start("a")
+    servers.grow()
+
+    newer = "another secret, which is newer"
+    for step, secrets in enumerate(([SECRET, newer], [newer, SECRET], [newer])):
+        for name in "abc":
+            servers.operate(name, "PUT", "/secrets", "\n".join(secrets))
+            keys.append("%s%d" % (name, step))
+            servers.write(name, keys[-1:])
+            assert name == "c" or "credentials-differ" in servers.operate(name, "GET", "/problems")
+    servers.secrets = newer
+    wait_until(lambda: servers.ask("c", "admin", "GET", "/ok-to-stop")[0] == 200, "c may stop", 90)
+    servers.kill("c")
+    servers.start("c")
+    wait_until(lambda: servers.operate("c", "GET", "/problems") == "", "the cluster has no problem", 90)
+    assert servers.missing("c", keys) == []
+
+
 def test_bad_input_gets_an_error_and_changes_nothing(servers):
     assert servers.route("a", "PUT", "shop", "host-1")[0] == 200
     assert servers.route("a", "PUT", "shop", "x" * 5000)[0] == 413
     assert servers.route("a", "PUT", "shop", iter([b"in chunks"]))[0] in (400, None)  # The server may close first.
     assert servers.route("a", "GET", "shop?max-age-ms=1s")[0] == 400
+    assert servers.route("a", "GET", "shop?after=soon")[0] == 400
+    assert servers.route("a", "GET", "shop?after=1-0-0")[:2] == (200, "host-1")
     for method, path, body, text in (
         ("POST", "/bootstrap", "", "exists"),
         ("PUT", "/members/b", "nowhere", "address"),
         ("DELETE", "/members/z", "", "z"),
+        ("PUT", "/secrets", "", "secrets"),
+        ("POST", "/step-down", "", "no other node"),
     ):
         status, error, _ = servers.ask("a", "admin", method, path, body)
         assert status == 503 and text in error, error

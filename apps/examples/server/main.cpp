@@ -9,6 +9,7 @@
 #include <charconv>
 #include <csignal>
 #include <iostream>
+#include <sstream>
 
 namespace {
 
@@ -20,22 +21,31 @@ using node = synod::node<routes::table>;
 constexpr size_t data_threads = 64, admin_threads = 8;
 constexpr auto call_timeout = 5s;
 
-constexpr auto* endpoints = R"(The variable CLUSTER_SECRET has the secret. Nodes on the loopback need none.
+constexpr auto* endpoints = R"(The variable CLUSTER_SECRET has the secrets, one in each line. Nodes on the loopback need none.
 
 At --port:
-  PUT /routes/KEY, DELETE /routes/KEY
+  PUT /routes/KEY, DELETE /routes/KEY    the header Position names a state with this write
   GET /routes/KEY                        has every acknowledged write; needs a majority
   GET /routes/KEY?max-age-ms=N           needs no other node; the header Age-Ms has the age
+  GET /routes/KEY?after=POSITION         the same, but waits until this node has that state
 At --admin-port, on 127.0.0.1:
   GET /status, GET /metrics
+  GET /problems                          of all nodes
+  GET /ok-to-stop                        has the status 200 if the cluster can spare this node
   POST /bootstrap                        creates the cluster; once, and never from a script that starts the server
   PUT /members/NAME                      adds or moves a node; the body is its --address
   DELETE /members/NAME
-  POST /lead)";
+  POST /lead, POST /step-down
+  POST /compare-states
+  POST /backup                           the body is the path of the new file
+  PUT /secrets                           the body is the next value of CLUSTER_SECRET)";
 
 struct flags {
   std::string name, address, data_directory, host = "127.0.0.1";
   std::vector<std::pair<std::string, std::string>> members;
+  std::vector<std::string> seeds;
+  std::vector<std::filesystem::path> restored;
+  bool past_gaps = false;
   uint16_t port = 0, admin_port = 0;
 };
 
@@ -44,8 +54,11 @@ flags parse(int argc, char** argv) {
   CLI::App program{"A replicated routing table."};
   program.add_option("--name", given.name, "The name of this node")->required();
   program.add_option("--address", given.address, "HOST:PORT, at which other nodes reach this one")->required();
-  program.add_option("--member", given.members, "NAME=HOST:PORT of another node; an empty node needs one to find its cluster")
-    ->delimiter('=');
+  program.add_option("--member", given.members, "NAME=HOST:PORT of another first member")->delimiter('=');
+  program.add_option("--seed", given.seeds, "HOST:PORT of any member; an empty node needs this or --member to find its cluster");
+  auto* restore =
+    program.add_option("--restore", given.restored, "Only creates --data-dir, from a backup or surviving directories");
+  program.add_flag("--past-gaps", given.past_gaps, "Restores although acknowledged writes are missing")->needs(restore);
   program.add_option("--data-dir", given.data_directory, "The directory for durable state")->required();
   program.add_option("--host", given.host, "The address of --port")->capture_default_str();
   program.add_option("--port", given.port, "The HTTP port for clients")->required();
@@ -59,12 +72,20 @@ flags parse(int argc, char** argv) {
   return given;
 }
 
+std::vector<std::string> lines_of(const std::string& text) {
+  std::vector<std::string> lines;
+  std::istringstream all{text};
+  for (std::string line; std::getline(all, line);)
+    lines.push_back(line);
+  return lines;
+}
+
 synod::node_options options_of(const flags& given) {
-  synod::cluster_options cluster{.name = "routes", .nodes = {{given.name, given.address}}};
+  synod::cluster_options cluster{.name = "routes", .nodes = {{given.name, given.address}}, .seeds = given.seeds};
   for (auto& [name, address] : given.members)
     cluster.nodes.push_back({name, address});
   if (auto* secret = std::getenv("CLUSTER_SECRET"))
-    cluster.secrets = {secret};
+    cluster.secrets = lines_of(secret);
   synod::node_options options;
   options.name = given.name;
   options.data_directory = given.data_directory;
@@ -74,6 +95,27 @@ synod::node_options options_of(const flags& given) {
   return options;
 }
 
+void print(const synod::restore_report& report) {
+  for (auto& warning : report.warnings)
+    std::cout << "warning: " << warning << "\n";
+  for (auto& gap : report.gaps)
+    std::cout << "gap: " << gap.text << "\n";
+  for (auto& command : report.failed_commands)
+    std::cout << "fails: " << command << "\n";
+  if (report.backup.empty() && !report.has_majority)
+    std::cout << "warning: only a minority of the logs survives, so acknowledged writes may be missing\n";
+}
+
+/// The next start without --restore runs the new cluster. A start never restores, because it could discard later writes.
+int restore(const flags& given) try {
+  print(synod::restore(routes::machine(), options_of(given), given.restored, {.past_gaps = given.past_gaps}));
+  std::cout << "restored: start this node, start the others with empty directories, and add them" << std::endl;
+  return 0;
+} catch (const synod::gap_error& why) {
+  print(why.report());
+  throw;
+}
+
 /// The program's own figures.
 struct counters {
   std::atomic<uint64_t> requests = 0;
@@ -81,12 +123,12 @@ struct counters {
 };
 
 /// Without a majority, calls wait until their timeout. A limit keeps some threads free for local reads.
-auto call(const node& own, counters& counted, const auto& command) {
+auto wait_for(counters& counted, const auto& call) {
   auto leave = [](counters* all) { --all->waiting; };
   const std::unique_ptr<counters, decltype(leave)> entered{&counted};
   if (++counted.waiting > data_threads * 3 / 4)
     throw synod::not_performed{"too many requests wait for the cluster"};
-  return own.client().call(command, call_timeout).get();
+  return call().get();
 }
 
 std::optional<std::string> read_locally(const node& own, const Request& request, Response& response) {
@@ -99,14 +141,28 @@ std::optional<std::string> read_locally(const node& own, const Request& request,
   return result.value;
 }
 
+std::optional<std::string> read_after(const node& own, counters& counted, const Request& request) {
+  auto after = synod::parse_position(request.get_param_value("after"));
+  if (!after)
+    throw std::invalid_argument{"after: expected the header Position of a write"};
+  return wait_for(counted, [&] { return own.read_local(routes::find{request.matches[1]}, *after, call_timeout); }).value;
+}
+
 void serve_clients(routes::http_port& port, const node& own, counters& counted) {
   constexpr auto* route = "/routes/([^/]{1,256})";
   port.set_logger([&](auto&, auto&) { ++counted.requests; });
-  port.Put(route, [&](const Request& request, Response&) { call(own, counted, routes::put{request.matches[1], request.body}); });
-  port.Delete(route, [&](const Request& request, Response&) { call(own, counted, routes::erase{request.matches[1]}); });
+  auto write = [&](const auto& command, Response& response) {
+    auto written = wait_for(counted, [&] { return own.client().write_with_position(command, call_timeout); });
+    response.set_header("Position", to_string(written.position));
+  };
+  port.Put(route,
+           [=](const Request& request, Response& response) { write(routes::put{request.matches[1], request.body}, response); });
+  port.Delete(route, [=](const Request& request, Response& response) { write(routes::erase{request.matches[1]}, response); });
   port.Get(route, [&](const Request& request, Response& response) {
-    auto target = request.has_param("max-age-ms") ? read_locally(own, request, response)
-                                                  : call(own, counted, routes::find{request.matches[1]});
+    auto read = [&] { return own.client().call(routes::find{request.matches[1]}, call_timeout); };
+    auto target = request.has_param("after")        ? read_after(own, counted, request)
+                  : request.has_param("max-age-ms") ? read_locally(own, request, response)
+                                                    : wait_for(counted, read);
     response.status = target ? 200 : 404;
     response.set_content(target.value_or(""), "text/plain");
   });
@@ -116,6 +172,7 @@ std::string text_of(const synod::node_status& status) {
   auto text =
     fmt::format("ready: {}\nleader: {}\nslot: {}\nlag: {}\n", status.is_ready_for_writes ? "yes" : status.why_not_ready,
                 status.leader.value_or("none"), status.slot, status.lag ? fmt::format("{} ms", status.lag->count()) : "unknown");
+  text += fmt::format("release: {}\nversion: {}\n", status.release, to_string(status.version));
   for (auto& member : status.members)
     text += fmt::format("member: {} {} {}\n", member.name, member.address, member.is_connected ? "connected" : "unreachable");
   for (auto& joiner : status.joiners)
@@ -139,12 +196,29 @@ void serve_operators(routes::http_port& port, const node& own, const counters& c
   port.Put(member, returning([&](const Request& request) { return own.add_node({request.matches[1], request.body}) + "\n"; }));
   port.Delete(member, returning([&](const Request& request) { return own.remove_node(request.matches[1]) + "\n"; }));
   port.Post("/lead", returning([&](auto&) { return own.lead() + "\n"; }));
+  port.Post("/step-down", returning([&](auto&) { return own.step_down() + "\n"; }));
+  port.Post("/backup", [&](const Request& request, Response&) { own.backup(request.body); });
+  port.Put("/secrets", [&](const Request& request, Response&) { own.set_secrets(lines_of(request.body)); });
+  port.Get("/ok-to-stop", [&](auto&, Response&) {
+    if (auto reason = own.why_not_stop())
+      throw synod::not_performed{*reason};
+  });
+  port.Get("/problems", [&](auto&, Response& response) {
+    for (auto& problem : own.cluster_problems())
+      response.body += fmt::format("{}: {}\n", problem.code, problem.text);
+  });
+  port.Post("/compare-states", [&](auto&, Response&) {
+    if (auto problems = own.compare_states().problems; !problems.empty())
+      throw std::runtime_error{problems.front()};
+  });
 }
 
 } // namespace
 
 int main(int argc, char** argv) try {
   auto given = parse(argc, argv);
+  if (!given.restored.empty())
+    return restore(given);
   sigset_t stop_signals;
   sigemptyset(&stop_signals);
   sigaddset(&stop_signals, SIGINT);
