@@ -285,7 +285,9 @@ private:
       schedule_tick();
     if (proof_.refusal)
       return refuse(call, proof_.refusal);
-    auto slot_out = wanted.after.slot + (wanted.after.index > 0 ? 1 : 0); // A notification lies within its slot.
+    auto slot_out = wanted.after.slot;
+    if (wanted.after.index > 0 && slot_out < UINT64_MAX) // A notification lies within its slot.
+      ++slot_out;
     if (slot_out > proof_.slot_out) {
       expire_at(call.deadline);
       if (auto added = early_.emplace(slot_out, std::move(taken)); added == early_.begin())

@@ -90,6 +90,26 @@ void member_starts_after_wiped_nodes(scripted_cluster& cluster) {
   }
 }
 
+void wiped_node_uses_seed(scripted_cluster& cluster) {
+  cluster.expect(a, "SET key value", "OK");
+  cluster.kill(a);
+  cluster.host(a).lose_disk();
+  edit_file(cluster, a, [](auto& file) {
+    file.is_from_program = true;
+    file.auto_bootstrap = false;
+    file.seeds = {{"10.9.9.9", 1}, file.nodes[2].address};
+    file.nodes.resize(1);
+  });
+  auto lost = cluster.host(a).id();
+  cluster.host(a).start();
+  cluster.wait_until("a replaces its lost member", 30s,
+                     [&] { return cluster.host(a).has_roles() && cluster.host(a).id() != lost; });
+  cluster.wait(15s);
+  cluster.kill(c);
+  cluster.expect(a, "GET key", "value");
+  cluster.expect(a, "SET key other", "OK");
+}
+
 void two_clusters_meet(scripted_cluster& cluster) {
   cluster.allow_lost_writes();
   for (auto one : {a, b})
@@ -215,6 +235,7 @@ constexpr scenario all_outsider_scenarios[] = {
    {.full_nodes = 1}},
   {"member-starts-after-wiped-nodes", "wiped nodes of a program create no cluster if a member starts 3 s after them",
    member_starts_after_wiped_nodes},
+  {"wiped-node-uses-seed", "a wiped node that knows only addresses becomes a voting member again", wiped_node_uses_seed},
   {"two-clusters-meet", "two clusters that meet both report it, and neither stops", two_clusters_meet},
   {"removed-node-restarts", "the directory of a removed node does not start, but an empty one joins", removed_node_restarts},
   {"members-swap-addresses", "members at new addresses report that, and one change records all of them", members_swap_addresses},

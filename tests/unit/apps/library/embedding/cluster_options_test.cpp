@@ -1,56 +1,14 @@
-#include "apps/library/embedding/embedded_fixture.hpp"
+#include "apps/library/embedding/cluster_in_code.hpp"
 
 #include <doctest/doctest.h>
 
 namespace synod::embedding_test {
 
-namespace {
-
-/// Three addresses, of which each node lists only some.
-struct cluster_in_code {
-  cluster_node listed(char name) const {
-    return {{name}, "127.0.0.1:" + std::to_string(free.ports.at(static_cast<size_t>(name - 'a')))};
-  }
-  cluster_options list_of(std::string_view names) const {
-    cluster_options all{"shop", {}, {secret}, "[acceptor]\nsegment-size = \"64KiB\""};
-    for (auto name : names)
-      all.nodes.push_back(listed(name));
-    return all;
-  }
-  /// The first name is the node's own.
-  node_options options(std::string_view names) const {
-    auto made = free.options({names[0]});
-    made.config_file.clear();
-    made.client.timeout = patience;
-    made.cluster = list_of(names);
-    return made;
-  }
-
-  cluster_on_ports free{"abc"};
-  std::string secret = R"(a "quoted" \secret' = [#])";
-};
-
-template <class Error>
-std::string error_of(const std::function<void()>& action) {
-  try {
-    action();
-  } catch (const Error& why) {
-    return why.what();
-  }
-  return "no error";
-}
-
-bool has(const std::string& text, std::string_view part) {
-  return text.find(part) != text.npos;
-}
-
-} // namespace
-
 TEST_CASE_FIXTURE(cluster_in_code,
                   "a program grows its cluster from one node, moves the leader, and heals the wiped first node") {
   std::optional<node<counter>> a{std::in_place, counting, options("a")};
-  CHECK(has(status_when(*a, [](auto& status) { return has(status.why_not_ready, "bootstrap()"); }).why_not_ready,
-            "cluster_options::nodes"));
+  CHECK(has(status_when(*a, [](auto& status) { return has(status.why_not_ready, "bootstrap it"); }).why_not_ready,
+            "the node's settings"));
   CHECK(a->bootstrap() == "cluster 'shop' is bootstrapped");
   a->client().call(add{5}).get();
   CHECK(error_of<not_performed>([&] { a->bootstrap(); }) == "cluster 'shop' exists; nothing was changed");
