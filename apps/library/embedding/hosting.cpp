@@ -5,6 +5,13 @@
 
 namespace synod {
 
+node_options node_options_of(const node_program_options& given) {
+  node_options options{{}, given.config_file, given.node, given.data_directory, given.secret_file, given.exports_state};
+  options.handles_crashes = true;
+  options.group = given.group;
+  return options;
+}
+
 process_options process_options_of(const embedding_options& given) {
   return {.logger = given.logger, .on_fatal = given.on_fatal, .client = given.client};
 }

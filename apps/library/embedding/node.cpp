@@ -55,9 +55,7 @@ node_options node_options::parse(int argc, char** argv) {
   node_program_options given;
   if (auto problem = parse_embedding_options(given, argc, argv))
     std::exit(report_error(problem));
-  node_options options{{}, given.config_file, given.node, given.data_directory, given.secret_file, given.exports_state};
-  options.handles_crashes = true;
-  options.group = given.group;
+  auto options = node_options_of(given);
   if (!given.log_level.empty() || given.log_json)
     options.logger = make_logger(given.node, given.log_level.empty() ? "info" : given.log_level, given.log_json);
   return options;

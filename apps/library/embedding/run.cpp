@@ -422,10 +422,9 @@ int internal::node_program::run(int argc, char** argv) const try {
   if (stays_removed(program.known, options, directories))
     return report_removed(options.node, directories.front());
   signal.on_abandoned_start(crash_undo_for(directories));
-  node_options of_node{{.client = client},     options.config_file, options.node,
-                       options.data_directory, options.secret_file, options.exports_state};
+  auto of_node = node_options_of(options);
+  of_node.client = client;
   of_node.logger = make_logger(options.node, options.log_level, options.log_json);
-  of_node.group = options.group;
   service_reports reports{{.leave = [] { ::kill(::getpid(), SIGTERM); },
                            .report_status = [](const std::string& text) { notify_service_manager("STATUS=" + text); },
                            .report_alive = feed_watchdog}};
