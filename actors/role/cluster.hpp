@@ -68,7 +68,7 @@ std::string label_of(const std::string& name, const endpoint& address);
 /// Returns a non-zero hash of the name. It stands in for a node's id until a data directory or a configuration provides that.
 node_id id_of_name(const std::string& name);
 
-/// The table `[resp-tls]`, which names PEM files.
+/// The table `[resp-tls]` or `[node-tls]`, which names PEM files.
 struct tls_files {
   std::filesystem::path certificate;
   std::filesystem::path key;
@@ -87,6 +87,7 @@ struct cluster {
   std::vector<std::string> secrets;                    ///< the content of `secret_file` when the cluster file was read
   std::filesystem::path users_file;                    ///< empty: clients need no password
   std::optional<tls_files> resp_tls;                   ///< `nullopt`: clients use plain text
+  std::optional<tls_files> node_tls;                   ///< `nullopt`: links use only the secret
   bool http_tls = false;                               ///< the HTTP ports use the certificate of `resp_tls`
   bool metrics_open = false;                           ///< other hosts may read the metrics without a login
   std::optional<std::chrono::milliseconds> drain_time; ///< how long a stopping node keeps serving; `nullopt`: the default

@@ -5,6 +5,7 @@
 #include "synod/actors/role/hosting/message_types.hpp"
 #include "synod/actors/transport/basp_codec.hpp"
 #include "synod/actors/transport/link_broker.hpp"
+#include "synod/actors/transport/link_rights.hpp"
 #include "synod/actors/transport/message_writer.hpp"
 #include "synod/messages/roles.hpp"
 
@@ -208,6 +209,8 @@ bool basp_link::deliver_frequent(const header& frame, std::string_view payload) 
   if (!element)
     return false;
   element->sender = last_sender_;
+  if (is_of_client() && !may_send(certified_node(), element->content())) // No hello is a frequent message.
+    return true;
   if (auto receiver = unit_.system().registry().get(frame.dest_actor))
     receiver->enqueue(std::move(element), &unit_);
   return true;

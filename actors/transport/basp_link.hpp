@@ -52,6 +52,8 @@ public:
 
   /// Returns whether the link was opened within `handshake_timeout`.
   bool is_new() const { return heartbeats_ * heartbeat <= handshake_timeout; }
+  /// Returns whether the other process has only a client's certificate.
+  bool is_of_client() const { return certified_node() == ""; }
   recent_blocks& received() { return received_; }
   void forget_request(caf::actor_id sender, caf::message_id id) { requests_.erase({sender, id.integer_value()}); }
   /// Passes the peer's published actor, or null on failure, to the constructor's `then`. Later calls do nothing.

@@ -68,6 +68,18 @@ int refuse_revoked(int is_valid, X509_STORE_CTX* verification) {
   return is_revoked ? 0 : 1;
 }
 
+using verification_ptr = std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)>;
+
+/// Prepares the verification of the certificate of that side, with the authorities and revocation lists of `context`.
+verification_ptr verification_of(const tls_context& context, X509* certificate, STACK_OF(X509) * chain, tls_side side) {
+  verification_ptr made{::X509_STORE_CTX_new(), &::X509_STORE_CTX_free};
+  if (!made || ::X509_STORE_CTX_init(made.get(), ::SSL_CTX_get_cert_store(context.get()), certificate, chain) != 1)
+    throw std::bad_alloc{};
+  ::X509_STORE_CTX_set_default(made.get(), side == tls_side::connects ? "ssl_client" : "ssl_server");
+  ::X509_STORE_CTX_set_verify_cb(made.get(), &refuse_revoked);
+  return made;
+}
+
 } // namespace
 
 caf::expected<tls_context> load_certificates(tls_side side, const tls_files& files) {
@@ -147,18 +159,50 @@ std::optional<std::chrono::sys_seconds> expiry_of_peer(tls_stream& connection) {
   return sk_X509_num(chain) > 0 ? std::optional{validity_of(chain).until} : std::nullopt;
 }
 
-caf::expected<std::chrono::sys_seconds> verify_client(tls_stream& connection, const tls_context& context) {
-  std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> verification{::X509_STORE_CTX_new(), &::X509_STORE_CTX_free};
-  if (!verification
-      || ::X509_STORE_CTX_init(verification.get(), ::SSL_CTX_get_cert_store(context.get()),
-                               ::SSL_get0_peer_certificate(connection.native()), ::SSL_get_peer_cert_chain(connection.native()))
-           != 1)
-    throw std::bad_alloc{};
-  ::X509_STORE_CTX_set_default(verification.get(), "ssl_client");
-  ::X509_STORE_CTX_set_verify_cb(verification.get(), &refuse_revoked);
+caf::expected<std::chrono::sys_seconds> verify_peer(tls_stream& connection, const tls_context& context) {
+  auto* tls = connection.native();
+  auto verification = verification_of(context, ::SSL_get0_peer_certificate(tls), ::SSL_get_peer_cert_chain(tls),
+                                      ::SSL_is_server(tls) == 1 ? tls_side::connects : tls_side::accepts);
   if (::X509_verify_cert(verification.get()) == 1)
     return validity_of(::X509_STORE_CTX_get0_chain(verification.get())).until;
   return invalid_input(::X509_verify_cert_error_string(::X509_STORE_CTX_get_error(verification.get())));
+}
+
+int check_node_identity(X509* certificate, const std::string& node) {
+  constexpr uint32_t usages = XKU_SSL_SERVER | XKU_SSL_CLIENT; // A certificate without any would suit every purpose.
+  if ((::X509_get_extension_flags(certificate) & EXFLAG_XKUSAGE) == 0
+      || (::X509_get_extended_key_usage(certificate) & usages) != usages)
+    return X509_V_ERR_INVALID_PURPOSE;
+  if (node.empty())
+    return X509_V_OK;
+  char* matched = nullptr;
+  ::X509_check_host(certificate, node.data(), node.size(), X509_CHECK_FLAG_NO_WILDCARDS, &matched);
+  auto is_exact = matched != nullptr && node == matched; // OpenSSL ignores the case, and takes ".a" for any name that ends so.
+  OPENSSL_free(matched);
+  return is_exact ? X509_V_OK : X509_V_ERR_HOSTNAME_MISMATCH;
+}
+
+std::optional<std::string> check_own_certificate(const tls_context& context, const std::string& node) {
+  auto* certificate = ::SSL_CTX_get0_certificate(context.get());
+  auto identity = node.empty() ? X509_V_OK : check_node_identity(certificate, node);
+  if (identity == X509_V_ERR_HOSTNAME_MISMATCH)
+    return "it lacks the DNS name '" + node + "'";
+  STACK_OF(X509)* intermediates = nullptr;
+  SSL_CTX_get0_chain_certs(context.get(), &intermediates);
+  auto verification = verification_of(context, certificate, intermediates, tls_side::connects);
+  ::X509_STORE_CTX_set_flags(verification.get(), X509_V_FLAG_NO_CHECK_TIME);
+  auto found = ::X509_verify_cert(verification.get()) == 1 ? identity : ::X509_STORE_CTX_get_error(verification.get());
+  if (found == X509_V_ERR_INVALID_PURPOSE)
+    return node.empty() ? "it lacks the key usage clientAuth" : "it lacks the key usage serverAuth or clientAuth";
+  if (found == X509_V_ERR_CERT_REVOKED)
+    return "it is revoked";
+  if (found != X509_V_OK)
+    return std::string{"the authorities do not accept it: "} + ::X509_verify_cert_error_string(found);
+  return std::nullopt;
+}
+
+bool has_other_certificate(const tls_context& context, tls_stream& connection) {
+  return ::X509_cmp(::SSL_CTX_get0_certificate(context.get()), ::SSL_get_certificate(connection.native())) != 0;
 }
 
 } // namespace synod

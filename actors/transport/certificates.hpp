@@ -1,4 +1,4 @@
-// Certificates for TLS between clients and gateways.
+// Certificates for TLS, at the ports for clients and between nodes.
 #pragma once
 
 #include "synod/actors/role/cluster.hpp"
@@ -9,6 +9,8 @@
 #include <chrono>
 #include <optional>
 #include <string>
+
+struct x509_st;
 
 namespace synod {
 
@@ -35,8 +37,18 @@ std::optional<std::string> check_server_certificate(const tls_context& context);
 
 /// Returns when the chain that the other side has presented expires, or `nullopt` if it has presented none.
 std::optional<std::chrono::sys_seconds> expiry_of_peer(tls_stream& connection);
-/// Verifies a client's certificate again, with the authorities of `context`. Returns when its chain expires, or why it
+/// Verifies the other side's certificate again, with the authorities of `context`. Returns when its chain expires, or why it
 /// is not trusted now.
-caf::expected<std::chrono::sys_seconds> verify_client(tls_stream& connection, const tls_context& context);
+caf::expected<std::chrono::sys_seconds> verify_peer(tls_stream& connection, const tls_context& context);
+
+/// Returns 0 if the certificate may act as `node`, or else an error number of OpenSSL's verification. It must have exactly that
+/// name, as a DNS name or else as its common name. It must also list the usages for servers and clients; that of a client lacks
+/// the first. An empty `node` skips the name.
+int check_node_identity(x509_st* certificate, const std::string& node);
+/// Returns why nodes with the authorities of `context` would refuse its own certificate, apart from its dates, or `nullopt`.
+/// `node` is empty for a client.
+std::optional<std::string> check_own_certificate(const tls_context& context, const std::string& node);
+/// Returns whether `context` has another certificate than the one that this side of the connection has presented.
+bool has_other_certificate(const tls_context& context, tls_stream& connection);
 
 } // namespace synod

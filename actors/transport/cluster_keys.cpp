@@ -4,13 +4,14 @@
 
 namespace synod {
 
-cluster_keys::cluster_keys(const cluster& config) : cluster_name_{config.name}, are_secret_{!config.secrets.empty()} {
+cluster_keys::cluster_keys(const cluster& config)
+  : cluster_name_{config.name}, are_secret_{!config.secrets.empty() || config.node_tls.has_value()} {
   replace(are_secret_ ? config.secrets : std::vector<std::string>{""});
 }
 
-cluster_keys::key cluster_keys::first() const {
+std::optional<cluster_keys::key> cluster_keys::first() const {
   std::lock_guard guard{mutex_};
-  return keys_.front();
+  return keys_.empty() ? std::nullopt : std::optional{keys_.front()};
 }
 
 std::optional<cluster_keys::key> cluster_keys::find(std::string_view id) const {
@@ -38,6 +39,16 @@ void cluster_keys::replace(const std::vector<std::string>& secrets) {
   }
   std::lock_guard guard{mutex_};
   keys_ = std::move(derived);
+}
+
+tls_context cluster_keys::certificates() const {
+  std::lock_guard guard{mutex_};
+  return certificates_;
+}
+
+void cluster_keys::replace_certificates(tls_context context) {
+  std::lock_guard guard{mutex_};
+  certificates_ = std::move(context);
 }
 
 } // namespace synod

@@ -6,6 +6,7 @@
 #include "synod/actors/role/hosting/message_types.hpp"
 #include "synod/actors/role/hosting/step_observer.hpp"
 #include "synod/actors/transport/bounded_reader.hpp"
+#include "synod/actors/transport/link_rights.hpp"
 #include "synod/actors/transport/message_writer.hpp"
 #include "synod/messages/recent_blocks.hpp"
 #include "synod/messages/roles.hpp"
@@ -239,6 +240,8 @@ void link_broker::flush(caf::io::connection_handle handle) {
 caf::strong_actor_ptr link_broker::make_proxy(caf::node_id node, caf::actor_id id) {
   if (!node || id == caf::invalid_actor_id || (reading_ && reading_->proxies >= max_proxies))
     return nullptr;
+  if (reading_ && reading_->is_of_client() && reading_->node && reading_->node != node)
+    return nullptr;
   if (reading_ && reading_->node != node) // The sender of a handle can relay messages to the process of that actor.
     instance.tbl().add_indirect(reading_->node, node);
   caf::actor_config config;
@@ -314,6 +317,8 @@ bool link_broker::on_handshake(link& from, header& frame, std::string_view paylo
     if (bounded_reader{&loop_.unit(), payload}(node) || !node || node == system().node())
       return false;
     auto earlier = link_to(node);
+    if (earlier && from.certified_node() && earlier->certified_node() && earlier->certified_node() != from.certified_node())
+      return false; // The ids of processes are no secret.
     if (earlier && earlier->connects && earlier->is_new() && system().node() < node) {
       from.end({}); // Both processes connected at the same time. Keep the connection that the lower CAF node id opened.
       return true;
@@ -335,6 +340,11 @@ void link_broker::finalize_handshake(const caf::node_id& node, caf::actor_id pub
     reading_->connected(node == system().node() ? system().registry().get(published) : proxies().get_or_put(node, published));
 }
 
+/// A client speaks only for its own process, and only with this one.
+bool link_broker::may_route(const link& from, const caf::node_id& source, const caf::node_id& to) {
+  return !from.is_of_client() || (source == from.node && to == system().node());
+}
+
 /// Lets CAF handle the frame.
 bool link_broker::forward(link& from, header& frame, std::string_view payload) {
   std::vector<char> copy{payload.begin(), payload.end()};
@@ -348,7 +358,7 @@ bool link_broker::forward(link& from, header& frame, std::string_view payload) {
 /// down message if it loses the link to the third process.
 bool link_broker::on_monitor(link& from, header& frame, std::string_view payload) {
   caf::node_id source, to;
-  if (bounded_reader{&loop_.unit(), payload}(source, to) || !source || !to)
+  if (bounded_reader{&loop_.unit(), payload}(source, to) || !source || !to || !may_route(from, source, to))
     return false;
   if (to == system().node()) {
     if (source != from.node) // Routes are limited, and the monitor is removed together with its route.
@@ -368,7 +378,7 @@ bool link_broker::on_monitor(link& from, header& frame, std::string_view payload
 bool link_broker::on_down(link& from, header& frame, std::string_view payload) {
   caf::node_id source, to;
   caf::error reason;
-  if (bounded_reader{&loop_.unit(), payload}(source, to, reason))
+  if (bounded_reader{&loop_.unit(), payload}(source, to, reason) || !may_route(from, source, to))
     return false;
   if (to != system().node()) {
     from.relayed_monitors.erase({to, frame.source_actor});
@@ -384,7 +394,7 @@ bool link_broker::on_message(link& from, header& frame, std::string_view payload
   auto is_routed = frame.operation == message_type::routed_message;
   if (!is_routed)
     sender_node = from.node;
-  else if (source(sender_node, to) || !sender_node || !to)
+  else if (source(sender_node, to) || !sender_node || !to || from.is_of_client())
     return false;
   caf::strong_actor_ptr sender;
   if (frame.source_actor != caf::invalid_actor_id)
@@ -421,6 +431,12 @@ void link_broker::deliver(link& from, const header& frame, caf::strong_actor_ptr
   auto receiver = is_offered ? system().registry().get(frame.dest_actor) : nullptr;
   if (!receiver)
     return is_offered ? refuse(sender, number) : void();
+  if (from.is_of_client() && (number.is_response() || !stages.empty()))
+    return;
+  if (!problem && !(content.empty() ? !from.is_of_client() : may_send(from.certified_node(), *content.cvals()))) {
+    log_lost("a message is dropped, because the certificate of its sender does not permit it");
+    return refuse(sender, number);
+  }
   if (problem) {
     log_lost("a message from another node cannot be read: " + text_of(problem));
     if (!number.is_response())

@@ -76,6 +76,7 @@ private:
   void deliver(link& from, const header& frame, caf::strong_actor_ptr sender, bounded_reader& source);
   bool on_monitor(link& from, header& frame, std::string_view payload);
   bool on_down(link& from, header& frame, std::string_view payload);
+  bool may_route(const link& from, const caf::node_id& source, const caf::node_id& to);
   bool forward(link& from, header& frame, std::string_view payload);
   void log_lost(const std::string& why);
 

@@ -14,16 +14,18 @@
 
 namespace synod {
 
-/// TLS 1.3 with a pre-shared key: both sides prove that they know a key of the cluster. A key proves that a process belongs to
-/// the cluster, not which node it is. The key exchange is ephemeral. There are no certificates, session tickets or early data.
+/// TLS 1.3, with a pre-shared key if both sides have the same one, and otherwise with certificates. A key proves that a process
+/// belongs to the cluster. A certificate also proves which node it is. The key exchange is ephemeral. There are no session
+/// tickets or early data.
 ///
-/// 1. The connecting side sends the id of its key, its process id, its node's name and the cluster's name as the PSK identity. It
-///    offers every protocol version that it supports (ALPN).
+/// 1. The connecting side sends the id of its key, its process id, its node's name, the cluster's name and whether it has a
+///    certificate, as the PSK identity. It offers every protocol version that it supports (ALPN).
 /// 2. The accepting side checks these, and chooses the highest common version. If it refuses, its alert gives the reason.
-/// 3. The accepting side sends its own process id and name, encrypted. The connecting side checks them.
+/// 3. Without a common key, both sides verify each other's certificate. That of a node must name it (`check_node_identity`).
+/// 4. The accepting side sends its own process id and name, encrypted. The connecting side checks them.
 ///
-/// A cluster with a secret stays encrypted, also on loopback. A cluster without one has only loopback addresses and a key that
-/// anybody can derive, so it continues in plain text.
+/// A cluster with a secret or certificates stays encrypted, also on loopback. A cluster with neither has only loopback addresses
+/// and a key that anybody can derive, so it continues in plain text.
 class link_handshake : public handshake {
 public:
   static constexpr size_t max_bytes = 16u << 10; ///< the other side is refused if it sends more
@@ -35,6 +37,9 @@ public:
     std::string expected_node{}; ///< the connecting side refuses any other node; empty: every node is accepted
     version_range versions = protocol_versions;
   };
+
+  /// Adapts a context from `load_certificates` to links.
+  static void prepare(const tls_context& context);
 
   link_handshake(tls_side side, options opts);
   link_handshake(const link_handshake&) = delete;
@@ -54,13 +59,16 @@ private:
   void advance();
   void read_introduction();
   void refuse(std::string why);
+  void refuse_after_failure();
+  bool uses_key() const;
 
   tls_side side_;
   options options_;
   std::unique_ptr<tls_stream> tls_; // null until an unauthenticated peer has sent something that may be TLS
-  cluster_keys::key key_{};
-  std::string identity_;     // sent by the connecting side
-  std::string introduction_; // received from the accepting side
+  tls_context certificates_ = options_.keys->certificates(); // null without certificates
+  std::optional<cluster_keys::key> key_;                     // that the connecting side offers, if this side has it
+  std::string identity_;                                     // sent by the connecting side
+  std::string introduction_;                                 // received from the accepting side
   std::string other_node_;
   std::optional<std::string> refusal_;
   size_t received_bytes_ = 0;

@@ -150,8 +150,8 @@ void link_socket::on_written(int status) {
 }
 
 void link_socket::on_timer() {
-  if (connection_.is_revoked && connection_.is_revoked())
-    return end("the secret of this link was deleted from the secret-file");
+  if (auto why = connection_.why_revoked ? connection_.why_revoked() : std::nullopt)
+    return end(*why);
   if (++silent_heartbeats_ * heartbeat > max_silence)
     return end("nothing was received for " + std::to_string(max_silence.count()) + " s");
   if (has_timed_out()) {

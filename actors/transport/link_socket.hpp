@@ -40,6 +40,9 @@ public:
   static constexpr size_t turn_bytes = 1u << 20;
   static constexpr size_t busy_turn_bytes = 64u << 10;
   static constexpr int max_delayed_turns = 8;
+  /// See `peer_connection`.
+  const std::optional<std::string>& certified_node() const { return connection_.certified_node; }
+
   static constexpr auto heartbeat = timing::link_heartbeat;
   static constexpr auto max_silence = timing::link_silence;
   static constexpr auto max_unacknowledged = timing::link_unacknowledged;

@@ -87,7 +87,7 @@ void socket_server::check_later(std::chrono::milliseconds delay) {
 
 /// Returns whether the client's certificate is trusted now. Closes the connection otherwise.
 bool socket_server::verify(accepted_socket& connection, const tls_context& context) {
-  auto until = verify_client(*connection.tls, context);
+  auto until = verify_peer(*connection.tls, context);
   if (!until) {
     close_with_warning(connection, "its certificate is no longer trusted: " + text_of(until.error()));
     return false;

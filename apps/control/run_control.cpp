@@ -16,6 +16,7 @@
 
 #include "synod/actors/node/config/cluster_file.hpp"
 #include "synod/actors/node/config/config_files.hpp"
+#include "synod/actors/node/config/credentials.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/storage/local_disk.hpp"
 #include "synod/actors/node/storage/verify.hpp"
@@ -258,6 +259,12 @@ int run(const synod::registry& known, int argc, char** argv) {
   std::optional<unsigned> group;
   app.add_option("--group", group, "Use only this group of a cluster file with the key groups (default: all groups)")
     ->check(CLI::Range(0u, synod::max_groups - 1));
+  std::string certificate, key;
+  auto* certificate_option =
+    app.add_option("--certificate", certificate, "Replaces the certificate of [node-tls], usually by that of a client")
+      ->type_name("PATH");
+  certificate_option->needs(
+    app.add_option("--key", key, "The private key of that certificate")->type_name("PATH")->needs(certificate_option));
   app.add_flag("--json", json, "Print JSON");
   app.set_version_flag("--version", synod::release_version);
   auto* status = app.add_subcommand(
@@ -359,6 +366,10 @@ int run(const synod::registry& known, int argc, char** argv) {
   auto config = synod::read_cluster(config_file, synod::registry{known}.accept_unknown());
   if (!config)
     return synod::report_error(config.error());
+  if (auto problem = synod::use_own_certificate(*config, certificate, key, "--certificate"))
+    return synod::report_error(problem);
+  if (auto keys = synod::load_client_keys(*config); !keys && !restore->parsed() && !import_command->parsed())
+    return synod::report_error(keys.error());
   if (init->parsed() && !node.empty())
     return synod::bad_arguments("init always needs all nodes: omit --node");
   if (may_be_lost && !group)

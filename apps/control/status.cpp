@@ -164,17 +164,26 @@ std::string gateways_table(reports_ref reports) {
 }
 
 std::string credentials_table(reports_ref reports) {
-  table rows{
-    {{"credentials", false}, {"secret-file", false}, {"users-file", false}, {"resp-tls", false}, {"valid until (UTC)", false}}};
+  table rows{{{"credentials", false},
+              {"secret-file", false},
+              {"users-file", false},
+              {"resp-tls", false},
+              {"valid until (UTC)", false},
+              {"node-tls", false},
+              {"valid until (UTC)", false}}};
   auto has_any = false;
   for (auto& report : reports) {
     if (!report.status)
       continue;
     for (auto credential : report.status->getCredentials())
       has_any |= credential.getId() != "none";
-    auto tls = credential_of(report, "resp-tls");
+    auto valid_until = [&](const char* table) {
+      auto tls = credential_of(report, table);
+      return tls && tls->getValidUntil() != 0 ? time_text(tls->getValidUntil() * 1000) : "";
+    };
     rows.add({report.node.name, cell(id_of(report, "secret-file")), cell(id_of(report, "users-file")),
-              cell(id_of(report, "resp-tls")), tls && tls->getValidUntil() != 0 ? time_text(tls->getValidUntil() * 1000) : ""});
+              cell(id_of(report, "resp-tls")), valid_until("resp-tls"), cell(id_of(report, "node-tls")),
+              valid_until("node-tls")});
   }
   return has_any ? "\n" + rows.text() : "";
 }

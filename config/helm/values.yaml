@@ -23,6 +23,10 @@ autoBootstrap: helm-install
 secret: ""             # an existing Secret with the keys "secret" and "users"; default: the name of the release
 tls:
   secret: ""           # an existing Secret of the type kubernetes.io/tls, for clients; required unless config.allow-plain-traffic is true
+nodeTls:               # Certificates between the nodes. Both are existing Secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them.
+  secret: ""           # has the names of all pods, and the usages "server auth" and "client auth"
+  clientSecret: ""     # for the Jobs; has only the usage "client auth"
+  keepsSecret: false   # true: nodes also accept the shared secret, while a running cluster moves to certificates
 
 # The request and the limit of each node, in Mi or Gi. The default limits follow from it; see sizing.md.
 memory: 2Gi

@@ -291,7 +291,7 @@ private:
     auto hello = connecting.take_output();
     replayed.receive(transmission("TLS hello", hello));
     add_result("TLS hello", "is accepted", replayed.refusal().value_or("from node " + replayed.other_node()));
-    auto identity = std::string_view{hello}.substr(std::min(hello.find(keys->first().id), hello.size()));
+    auto identity = std::string_view{hello}.substr(std::min(hello.find(keys->first().value().id), hello.size()));
     add_result("TLS hello", "has the identity",
                printable(identity.substr(0, identity.find(config.name) + config.name.size()), 80));
     for (auto version = protocol_versions.oldest; version <= protocol_versions.newest; ++version)

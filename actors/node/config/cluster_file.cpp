@@ -147,9 +147,10 @@ private:
   bool is_node_key(const std::string& key) const { return std::ranges::contains(node_keys_, key); }
 
   void read_document(const toml::table& document) {
-    std::vector<std::string> tables{"cluster",          "allow-plain-traffic", "secret-file",    "users-file", "[resp-tls]",
-                                    "http-tls",         "metrics-open",        "auto-bootstrap", "drain-time", "self-healing",
-                                    "healing-interval", "state-machine",       "groups",         "node"};
+    std::vector<std::string> tables{
+      "cluster",      "allow-plain-traffic", "secret-file", "users-file",   "[resp-tls]",       "[node-tls]",    "http-tls",
+      "metrics-open", "auto-bootstrap",      "drain-time",  "self-healing", "healing-interval", "state-machine", "groups",
+      "node"};
     for (auto& [name, role] : known_.roles()) {
       tables.push_back("[" + name + "]");
       result_.role_options.emplace(name, option_values{role.options});
@@ -178,6 +179,8 @@ private:
         result_.users_file = path_in(value, name);
       else if (name == "resp-tls")
         read_resp_tls(value);
+      else if (name == "node-tls")
+        read_node_tls(value);
       else if (name == "state-machine")
         read_state_machine(value);
       else if (name == "groups" && !value.is_table()) // A user's role may have this name.
@@ -194,6 +197,11 @@ private:
     if (result_.http_tls && !result_.resp_tls)
       refuse(document.get("http-tls")->source(),
              "key 'http-tls': expected also the table [resp-tls], which names the certificate");
+    if (result_.node_tls && result_.resp_tls && !result_.resp_tls->authorities.empty()
+        && result_.node_tls->authorities == std::filesystem::absolute(result_.resp_tls->authorities))
+      refuse(document.get("node-tls")->source(),
+             "[node-tls]: expected other authorities than 'client-authorities' of [resp-tls], "
+             "because each of their certificates may read and change all data and members");
     if (!document.contains("cluster"))
       refuse({}, "key 'cluster' is missing: expected the name of the cluster");
     if (!is_name(result_.name))
@@ -267,6 +275,20 @@ private:
     if (files.certificate.empty() || files.key.empty())
       refuse(value.source(), "[resp-tls]: expected both 'certificate' and 'key'");
     result_.resp_tls = std::move(files);
+  }
+
+  void read_node_tls(const toml::node& value) {
+    const std::vector<std::string> names{"certificate", "key", "authorities"};
+    auto* table = value.as_table();
+    for (auto&& [key, setting] : table ? *table : toml::table{})
+      if (std::string name{key.str()}; !std::ranges::contains(names, name))
+        unknown_key(value.source(), name, "[node-tls]", names);
+    auto path_of = [&](const std::string& name) {
+      if (!table || !table->contains(name))
+        refuse(value.source(), "[node-tls]: expected the keys 'certificate', 'key' and 'authorities', found no '" + name + "'");
+      return std::filesystem::absolute(path_in(*table->get(name), name)); // A program may change its working directory.
+    };
+    result_.node_tls = tls_files{path_of(names[0]), path_of(names[1]), path_of(names[2]), true};
   }
 
   bool is_tls_1_3(const toml::node& value) const {
@@ -579,9 +601,10 @@ private:
         refuse({}, std::string{"no node has the role '"} + role + "': "
                      + (role == std::string{"acceptor"} ? "there would be no majority of acceptors"
                                                         : "nothing would be decided or performed"));
-    if (result_.secrets.empty())
+    if (result_.secrets.empty() && !result_.node_tls)
       refuse_if_exposed("address", std::string{"the cluster has no secret: expected a loopback address, or "}
-                                     + (field_in_line_ ? "cluster_options::secrets" : "a secret-file (synod-ctl make-secret)"));
+                                     + (field_in_line_ ? "cluster_options::secrets, or node_tls"
+                                                       : "a secret-file (synod-ctl make-secret), or [node-tls]"));
     if (!result_.allow_plain_traffic && (result_.users_file.empty() || !result_.resp_tls))
       refuse_if_exposed("clients",
                         std::string{result_.users_file.empty() ? "clients need no password" : "passwords are not encrypted"}

@@ -5,6 +5,7 @@
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/role/machine/state_machine.hpp"
 #include "synod/actors/role/registry.hpp"
+#include "synod/actors/transport/link_handshake.hpp"
 
 #include <spdlog/fmt/chrono.h>
 #include <spdlog/spdlog.h>
@@ -68,7 +69,51 @@ std::optional<std::string> check_dates(const tls_files& files, const validity& c
   return check_dates(files.authorities.string() + ": the last authority", *authorities, notice);
 }
 
+/// Returns the context, and an id of the authorities, which is empty without them.
+caf::expected<std::pair<tls_context, std::string>> load_tls_files(const tls_files& files) {
+  std::string id;
+  for (auto* path : {&files.certificate, &files.key, &files.authorities}) { // OpenSSL would block on a named pipe.
+    if (path->empty())
+      continue;
+    auto content = read_config_file(*path, path == &files.key ? others_may::nothing : others_may::read);
+    if (!content)
+      return content.error();
+    if (path == &files.authorities && has_skipped_content(*content))
+      return invalid_input(path->string()
+                           + ": expected only PEM blocks that start at the beginning of a line, found DER or an indented block");
+    if (path == &files.authorities)
+      id = short_id(to_hex(sha256(*content)));
+  }
+  auto context = load_certificates(tls_side::accepts, files);
+  if (!context)
+    return context.error();
+  return std::pair{std::move(*context), id};
+}
+
 } // namespace
+
+caf::error use_own_certificate(cluster& config, const std::filesystem::path& certificate, const std::filesystem::path& key,
+                               const std::string& option) {
+  if (certificate.empty() && key.empty())
+    return {};
+  if (!config.node_tls || certificate.empty() || key.empty())
+    return invalid_input(option + ": expected also a key, and a cluster with [node-tls], which names the authorities");
+  config.node_tls->certificate = certificate;
+  config.node_tls->key = key;
+  return {};
+}
+
+caf::expected<std::shared_ptr<const cluster_keys>> load_client_keys(const cluster& config) {
+  auto keys = std::make_shared<cluster_keys>(config);
+  if (config.node_tls) {
+    auto loaded = load_tls_files(*config.node_tls);
+    if (!loaded)
+      return with_context("node-tls", loaded.error());
+    link_handshake::prepare(loaded->first);
+    keys->replace_certificates(loaded->first);
+  }
+  return std::shared_ptr<const cluster_keys>{keys};
+}
 
 std::set<std::string> deniable_commands(const cluster& config, const registry& known) {
   auto* machine = known.machine(config.state_machine);
@@ -89,11 +134,12 @@ caf::expected<user_table> read_users(const std::filesystem::path& file, const st
 }
 
 credentials::credentials(std::shared_ptr<const cluster> config, std::shared_ptr<spdlog::logger> log,
-                         std::set<std::string> commands)
+                         std::set<std::string> commands, std::vector<std::string> nodes)
   : config_{std::move(config)},
     log_{std::move(log)},
     keys_{std::make_shared<cluster_keys>(*config_)},
-    commands_{std::move(commands)} {}
+    commands_{std::move(commands)},
+    nodes_{std::move(nodes)} {}
 
 caf::error credentials::load(bool needs_users, bool needs_certificate) {
   sources_.push_back({"secret-file", {config_->secret_file}, &credentials::load_secrets});
@@ -103,6 +149,8 @@ caf::error credentials::load(bool needs_users, bool needs_certificate) {
     sources_.push_back({"users-file", {config_->users_file}, &credentials::load_users});
   if (auto tls = config_->resp_tls.value_or(tls_files{}); needs_certificate)
     sources_.push_back({"resp-tls", {tls.certificate, tls.key, tls.authorities}, &credentials::load_client_tls});
+  if (auto& tls = config_->node_tls)
+    sources_.push_back({"node-tls", {tls->certificate, tls->key, tls->authorities}, &credentials::load_node_tls});
   for (auto& source : sources_) {
     std::erase(source.files, std::filesystem::path{});
     if (source.files.empty())
@@ -114,7 +162,8 @@ caf::error credentials::load(bool needs_users, bool needs_certificate) {
       return with_context(source.option, id.error());
     source.id = std::move(*id);
   }
-  check_expiry();
+  check_expiry(for_clients_);
+  check_expiry(for_nodes_);
   return {};
 }
 
@@ -147,7 +196,8 @@ void credentials::poll(bool is_forced) {
     if (!source.files.empty() && (is_forced || is_due))
       reload(source, is_forced);
   }
-  check_expiry();
+  check_expiry(for_clients_);
+  check_expiry(for_nodes_);
 }
 
 void credentials::reload(source& from, bool is_forced) {
@@ -203,63 +253,87 @@ caf::expected<std::string> credentials::load_users() {
 /// The id omits the certificate, because each host may have its own.
 caf::expected<std::string> credentials::load_client_tls() {
   auto& files = *config_->resp_tls;
-  std::string id = files.requires_tls_1_3 ? "TLS1.3" : "TLS1.2+";
-  for (auto* path : {&files.certificate, &files.key, &files.authorities}) { // OpenSSL would block on a named pipe.
-    if (path->empty())
-      continue;
-    auto content = read_config_file(*path, path == &files.key ? others_may::nothing : others_may::read);
-    if (!content)
-      return content.error();
-    if (path == &files.authorities && has_skipped_content(*content))
-      return invalid_input(path->string()
-                           + ": expected only PEM blocks that start at the beginning of a line, found DER or an indented block");
-    if (path == &files.authorities)
-      id += "," + short_id(to_hex(sha256(*content)));
-  }
-  auto context = load_certificates(tls_side::accepts, files);
-  if (!context)
-    return context.error();
-  if (auto problem = client_tls_ ? check_server_certificate(*context) : std::nullopt)
+  auto loaded = load_tls_files(files);
+  if (!loaded)
+    return loaded.error();
+  auto& [context, id] = *loaded;
+  if (auto problem = for_clients_.context ? check_server_certificate(context) : std::nullopt)
     return invalid_input(files.certificate.string() + ": " + *problem);
-  auto chain = validity_of_chain(*context);
-  auto authorities = validity_of_authorities(*context);
-  // Invalid dates never replace valid ones. Otherwise they are accepted: the majority may need this node, or a revocation may be
-  // due.
-  if (auto problem = check_dates(files, chain, authorities, {});
-      problem && client_tls_ && !check_dates(files, chain_, authorities_, {}))
-    return invalid_input(*problem);
   auto for_http = config_->http_tls
                     ? load_certificates(tls_side::accepts, {files.certificate, files.key, {}, files.requires_tls_1_3})
                     : tls_context{};
-  if (!for_http)
-    return for_http.error();
+  if (auto problem = for_http ? adopt(for_clients_, context) : for_http.error())
+    return problem;
   std::lock_guard guard{mutex_};
-  client_tls_ = std::move(*context);
   http_tls_ = std::move(*for_http);
-  chain_ = chain;
-  authorities_ = authorities;
+  return (files.requires_tls_1_3 ? "TLS1.3" : "TLS1.2+") + (id.empty() ? id : "," + id);
+}
+
+/// An unusable certificate never replaces a usable one. A node does start with it, because the secret may still connect it.
+caf::expected<std::string> credentials::load_node_tls() {
+  auto& files = *config_->node_tls;
+  auto loaded = load_tls_files(files);
+  if (!loaded)
+    return loaded.error();
+  auto& [context, id] = *loaded;
+  std::string unusable;
+  for (auto& node : nodes_.empty() ? std::vector<std::string>(1) : nodes_)
+    if (auto why = check_own_certificate(context, node))
+      unusable = files.certificate.string() + ": " + *why;
+  if (!unusable.empty() && for_nodes_.context && unusable_.empty())
+    return invalid_input(unusable);
+  link_handshake::prepare(context);
+  if (auto problem = adopt(for_nodes_, context))
+    return problem;
+  keys_->replace_certificates(context);
+  if (!unusable.empty())
+    log_->error("node-tls: {}; replace the file, because other nodes refuse it", unusable);
+  std::lock_guard guard{mutex_};
+  unusable_ = unusable;
   return id;
 }
 
-void credentials::check_expiry() {
-  if (!client_tls_)
-    return;
-  auto invalid = check_dates(*config_->resp_tls, chain_, authorities_, {});
-  auto problem = invalid ? invalid : check_dates(*config_->resp_tls, chain_, authorities_, expiry_notice);
-  if (problem && *problem != expiry_)
-    log_->log(invalid ? spdlog::level::err : spdlog::level::warn, "resp-tls: {}; replace the file{}", *problem,
-              invalid ? ", because clients cannot connect" : " before that");
+/// Invalid dates never replace valid ones. Otherwise they are accepted: the majority may need this node, or a revocation may be
+/// due.
+caf::error credentials::adopt(certificate_set& into, tls_context context) {
+  auto chain = validity_of_chain(context);
+  auto authorities = validity_of_authorities(context);
+  if (auto problem = check_dates(*into.files, chain, authorities, {});
+      problem && into.context && !check_dates(*into.files, into.chain, into.authorities, {}))
+    return invalid_input(*problem);
   std::lock_guard guard{mutex_};
-  expiry_ = problem.value_or("");
+  into.context = std::move(context);
+  into.chain = chain;
+  into.authorities = authorities;
+  return {};
+}
+
+void credentials::check_expiry(certificate_set& checked) {
+  if (!checked.context)
+    return;
+  auto invalid = check_dates(*checked.files, checked.chain, checked.authorities, {});
+  auto problem = invalid ? invalid : check_dates(*checked.files, checked.chain, checked.authorities, expiry_notice);
+  if (problem && *problem != checked.expiry)
+    log_->log(invalid ? spdlog::level::err : spdlog::level::warn, "{}: {}; replace the file{}", checked.table, *problem,
+              !invalid                    ? " before that"
+              : &checked == &for_clients_ ? ", because clients cannot connect"
+                                          : ", because other nodes refuse it");
+  std::lock_guard guard{mutex_};
+  checked.expiry = problem.value_or("");
 }
 
 void credentials::describe(schema::NodeStatus::Builder status, status_entries& entries) const {
   std::lock_guard guard{mutex_};
-  if (client_tls_)
-    entries.gauge("certificate expiry timestamp ms",
-                  std::min(chain_.until, authorities_.value_or(chain_).until).time_since_epoch(),
-                  "When the certificate for clients or the last authority expires, since 1970");
-  entries.problem("certificate-expires", !expiry_.empty(), "this node uses " + expiry_ + "; replace the file");
+  auto first_expiry = std::chrono::sys_seconds::max();
+  for (auto* set : {&for_clients_, &for_nodes_}) {
+    first_expiry = std::min({first_expiry, set->chain.until, set->authorities.value_or(set->chain).until});
+    entries.problem("certificate-expires", !set->expiry.empty(), "this node uses " + set->expiry + "; replace the file");
+  }
+  if (for_clients_.context || for_nodes_.context)
+    entries.gauge("certificate expiry timestamp ms", first_expiry.time_since_epoch(),
+                  "When the first certificate for clients or nodes, or its last authority, expires, since 1970");
+  entries.problem("certificate-unusable", !unusable_.empty(),
+                  "other nodes refuse the certificate " + unusable_ + "; replace the file");
   for (auto& loaded : sources_)
     entries.problem("reload-failed", !loaded.failure.empty(),
                     fmt::format("this node cannot reload {}, so it uses the previous content and may fail at its next start: {}",
@@ -269,10 +343,11 @@ void credentials::describe(schema::NodeStatus::Builder status, status_entries& e
     list[i].setOption(sources_[i].option);
     list[i].setId(sources_[i].id);
     list[i].setReloadFailure(sources_[i].failure);
-    if (sources_[i].load == &credentials::load_client_tls && client_tls_) {
-      list[i].setExpiry(expiry_);
-      list[i].setValidUntil(chain_.until.time_since_epoch().count());
-    }
+    for (auto* set : {&for_clients_, &for_nodes_})
+      if (set->context && std::string_view{set->table} == sources_[i].option) {
+        list[i].setExpiry(set->expiry);
+        list[i].setValidUntil(set->chain.until.time_since_epoch().count());
+      }
   }
 }
 
@@ -288,7 +363,7 @@ tls_context credentials::http_tls() const {
 
 tls_context credentials::client_tls() const {
   std::lock_guard guard{mutex_};
-  return client_tls_;
+  return for_clients_.context;
 }
 
 } // namespace synod

@@ -32,7 +32,8 @@ key_table cluster_keys_table() {
     {"",
      "the keys above the first table",
      {with_example("cluster", "string", "production", "the cluster's name; required"),
-      with_example("secret-file", "path", "synod.secret", "authenticates the nodes; required unless all of them use loopback"),
+      with_example("secret-file", "path", "synod.secret",
+                   "authenticates the nodes; required without [node-tls], unless all of them use loopback"),
       with_example("users-file", "path", "users", "the logins and rights of clients"),
       {"groups", "number", "6", false, "describes 2 to 64 independent clusters, among which an application divides its keys"}}},
     {{"allow-plain-traffic", flag, "false", "clients on other hosts may connect without TLS or without a password"},
@@ -66,6 +67,15 @@ key_table node_keys_table(const registry& known) {
   return {"[[node]]", "one table for each node", std::move(keys)};
 }
 
+key_table node_tls_keys_table() {
+  return {
+    "[node-tls]",
+    "certificates between nodes, instead of the secret or in addition to it",
+    {with_example("certificate", "path", "node.crt", "this host's certificate chain, as PEM, which names its node; required"),
+     with_example("key", "path", "node.key", "the private key of that certificate; required"),
+     with_example("authorities", "path", "ca.crt", "the cluster's own authorities, and their revocation lists; required")}};
+}
+
 key_table tls_keys_table() {
   return {"[resp-tls]",
           "TLS for clients; without this table, they use plain TCP",
@@ -78,7 +88,7 @@ key_table tls_keys_table() {
 } // namespace
 
 std::vector<key_table> key_tables(const registry& known) {
-  std::vector tables{cluster_keys_table(), node_keys_table(known), tls_keys_table()};
+  std::vector tables{cluster_keys_table(), node_keys_table(known), node_tls_keys_table(), tls_keys_table()};
   for (auto& [name, role] : known.roles())
     tables.push_back(with_options({"[" + name + "]", role.help, {}}, role.options));
   for (auto& [name, machine] : known.machines()) {

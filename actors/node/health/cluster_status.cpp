@@ -234,7 +234,7 @@ std::vector<cluster_problem> problems_of(reports_ref reports, uint64_t window, b
                                             name, to_string(newest), to_string(version_in_use(reports))));
     add_own_problems(all, node_status, reports, covers_all_nodes);
   }
-  for (auto* option : {"secret-file", "users-file", "resp-tls"})
+  for (auto* option : {"secret-file", "users-file", "resp-tls", "node-tls"})
     if (auto difference = difference_in(reports, option))
       all.push_back(std::move(*difference));
   for (auto& difference : {different_clusters(reports), difference_in_preferences(reports)})

@@ -1,13 +1,19 @@
 #include "synod/apps/library/admin/node_connection.hpp"
 
+#include "synod/actors/node/config/credentials.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/connector.hpp"
 #include "synod/messages/roles.hpp"
 
 namespace synod::ctl {
 
-node_connection::node_connection(caf::scoped_actor& self, const cluster& file, const endpoint& where)
-  : self_{self}, connector_{spawn_connector(self->system(), std::make_shared<cluster_keys>(file), {}, {}, name_lookup::patient)} {
+node_connection::node_connection(caf::scoped_actor& self, const cluster& file, const endpoint& where) : self_{self} {
+  auto keys = load_client_keys(file);
+  if (!keys) {
+    problem_ = keys.error();
+    return;
+  }
+  connector_ = spawn_connector(self->system(), *keys, {}, {}, name_lookup::patient);
   self_->request(connector_, reply_timeout, caf::connect_atom::value, where.host, where.port)
     .receive([&](const caf::strong_actor_ptr& found) { node_ = found; }, [&](const caf::error& why) { problem_ = why; });
   if (!node_ && !problem_)

@@ -1,5 +1,6 @@
 #include "synod/apps/library/admin/status_request.hpp"
 
+#include "synod/actors/node/config/credentials.hpp"
 #include "synod/actors/node/links/hello_exchange.hpp"
 #include "synod/actors/node/storage/membership.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
@@ -19,7 +20,7 @@ namespace {
 /// Sends requests to several nodes in parallel, and keeps the connections between requests.
 class node_connections {
 public:
-  explicit node_connections(const cluster& file) : file_{file} {}
+  explicit node_connections(const cluster& file) : keys_{load_client_keys(file)} {}
   ~node_connections() {
     for (auto& target : targets_)
       if (target.connector)
@@ -42,8 +43,11 @@ public:
         targets_[selected_.back()].node = node;
         continue;
       }
-      targets_.push_back(
-        {node, spawn_connector(system_, std::make_shared<cluster_keys>(file_), {}, {}, name_lookup::patient), {}, {}});
+      if (!keys_) {
+        exclude(node, synod::text_of(keys_.error()));
+        continue;
+      }
+      targets_.push_back({node, spawn_connector(system_, *keys_, {}, {}, name_lookup::patient), {}, {}});
       request.emplace_back(targets_.size() - 1, ask(targets_.back()));
     }
     for (auto& [i, connecting] : request)
@@ -102,7 +106,7 @@ private:
     return static_cast<size_t>(found - targets_.begin());
   }
 
-  const cluster& file_;
+  caf::expected<std::shared_ptr<const cluster_keys>> keys_;
   system_config settings_;
   caf::actor_system system_{settings_};
   caf::scoped_actor self_{system_};

@@ -24,7 +24,9 @@ std::string toml_string(const std::string& text) {
 
 /// Returns the field from which `to_string` has written this line.
 std::string field_in_line(const cluster_options& options, size_t line) {
-  constexpr size_t first_node = 3;
+  size_t first_node = options.node_tls ? 4 : 3;
+  if (options.node_tls && line == 2)
+    return "cluster_options::node_tls";
   auto end_of_nodes = first_node + options.nodes.size();
   if (line == 1)
     return "cluster_options::name";
@@ -55,7 +57,11 @@ std::vector<endpoint> parse_seeds(const cluster_options& options, bool has_secre
 
 // The settings come last, so that a mistake in them cannot change the meaning of the other fields.
 std::string to_string(const cluster_options& options) {
-  auto text = "cluster = " + toml_string(options.name) + "\nnode = [\n";
+  auto text = "cluster = " + toml_string(options.name) + "\n";
+  if (auto& tls = options.node_tls)
+    text += fmt::format("node-tls = {{ certificate = {}, key = {}, authorities = {} }}\n", toml_string(tls->certificate),
+                        toml_string(tls->key), toml_string(tls->authorities));
+  text += "node = [\n";
   for (auto& node : options.nodes) {
     std::string roles;
     for (auto& role : node.roles)
@@ -74,7 +80,7 @@ cluster cluster_of(const cluster_options& options, const registry& known, const 
   throw_if(check_secrets(options.secrets, "cluster_options::secrets"));
   auto config = value_or_throw(
     parse_cluster(to_string(options), known, {options.secrets, secret_file, std::bind_front(field_in_line, std::cref(options))}));
-  config.seeds = parse_seeds(options, !config.secrets.empty());
+  config.seeds = parse_seeds(options, !config.secrets.empty() || config.node_tls);
   if (std::ranges::any_of(config.seeds, [&](auto& seed) { return seed.port + config.group_count - 1 > UINT16_MAX; }))
     throw bad_input("cluster_options::seeds: expected ports that leave a further one for each group");
   // A list may name only the node itself, which would then form a second cluster after a loss of its disk.

@@ -1,6 +1,7 @@
 #include "synod/apps/library/embedding/connect.hpp"
 
 #include "synod/actors/node/config/cluster_file.hpp"
+#include "synod/actors/node/config/credentials.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/apps/library/embedding/cluster_source.hpp"
 #include "synod/apps/library/embedding/outside_client.hpp"
@@ -48,8 +49,11 @@ cluster read_for_client(const std::filesystem::path& config_file, const connect_
     read_cluster(absolute_or_empty(config_file), built_in().accept_unknown(), absolute_or_empty(options.secret_file)));
 }
 
-std::shared_ptr<group_backends> connect_to_any(const std::vector<cluster>& groups, const basic_machine* described,
+std::shared_ptr<group_backends> connect_to_any(std::vector<cluster> groups, const basic_machine* described,
                                                const connect_options& options) {
+  for (auto& group : groups)
+    throw_if(use_own_certificate(group, absolute_or_empty(options.certificate), absolute_or_empty(options.key),
+                                 "connect_options::certificate"));
   auto backends = std::make_shared<group_backends>(groups.size());
   auto outcomes = std::make_shared<first_success>(groups.size());
   for (unsigned i = 0; i < groups.size(); ++i)

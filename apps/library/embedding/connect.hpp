@@ -13,6 +13,9 @@ struct connect_options {
   std::shared_ptr<spdlog::logger> logger{};  ///< null: no log
   client_options client{};
   std::optional<unsigned> group{}; ///< the group that `connect` reaches, if the cluster file has groups
+  /// Replaces the certificate of `[node-tls]`, usually by that of a client. Provisional: this may change in a minor release.
+  std::filesystem::path certificate{};
+  std::filesystem::path key{}; ///< of `certificate`
 };
 
 /// \cond
@@ -24,9 +27,9 @@ std::shared_ptr<group_backends> connect_backends(const std::filesystem::path& co
                                                  const connect_options& options);
 /// \endcond
 
-/// Connects to the replicas that a cluster file names, and waits for the first one. The process needs the cluster's secret, so it
-/// is trusted like a node. The client then reconnects by itself, and learns of new members. Its threads stop with the last copy
-/// of the client and of its subscriptions.
+/// Connects to the replicas that a cluster file names, and waits for the first one. The process needs a client's certificate, or
+/// the cluster's secret, with which it is trusted like a node. The client then reconnects by itself, and learns of new members.
+/// Its threads stop with the last copy of the client and of its subscriptions.
 ///
 /// After a restore of the cluster, its sessions have other ids. The client then stops, and its calls fail with `not_performed`.
 /// Connect again to use the restored cluster.

@@ -10,6 +10,7 @@
 #include "synod/apps/library/embedding/replica_finder.hpp"
 #include "synod/apps/library/logging/named_loggers.hpp"
 #include "synod/apps/library/process/own_thread.hpp"
+#include "synod/apps/library/start_errors.hpp"
 
 #include <unistd.h>
 
@@ -57,6 +58,9 @@ public:
       log_ = loggers->get(fmt::format("{}/{}", log_->name(), *config.group));
       follows_level_.emplace(loop_scheduler::of(system_).shared_watchdog(), [loggers] { loggers->follow_level(); });
     }
+    secrets_ = std::make_shared<credentials>(std::make_shared<const cluster>(config), log_);
+    throw_if(secrets_->load(false, false));
+    secrets_->start_polling();
     loop_scheduler::of(system_).on_warning([log = log_](const std::string& what) { log->warn("{}", what); });
     queue = std::make_shared<call_queue>(options.client, log_);
     caller_ = queue->attach(std::make_shared<outside_environment>(system_, log_), config, 0);
@@ -64,9 +68,9 @@ public:
       calls->set_final_error(why);
       caf::anon_send_exit(to, caf::exit_reason::user_shutdown);
     };
-    finder_ = spawn_replica_finder(system_, {config, described ? described->name() : "", described ? described->layout() : "",
-                                             caller_, log_, bounded(options.timeout), give_up, std::move(on_outcome),
-                                             std::move(on_contact), std::move(present_secrets)});
+    finder_ = spawn_replica_finder(system_, {config, secrets_, described ? described->name() : "",
+                                             described ? described->layout() : "", caller_, log_, bounded(options.timeout),
+                                             give_up, std::move(on_outcome), std::move(on_contact), std::move(present_secrets)});
   }
 
   ~outside_client() {
@@ -78,6 +82,7 @@ public:
 
 private:
   std::shared_ptr<spdlog::logger> log_;
+  std::shared_ptr<credentials> secrets_; // Outlives the loop, which must not wait for its thread.
   system_config settings_;
   caf::actor_system system_{settings_};
   caf::actor caller_;
@@ -114,6 +119,8 @@ std::shared_ptr<call_backend> start_outside_client(const cluster& config, const 
       destroy_outside_loop};
   });
   return {started, started->queue.get()};
+} catch (const start_error&) {
+  throw;
 } catch (const std::runtime_error&) {
   throw start_error{text_of(std::current_exception()), false};
 }

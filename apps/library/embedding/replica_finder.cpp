@@ -1,7 +1,6 @@
 #include "synod/apps/library/embedding/replica_finder.hpp"
 
 #include "synod/actors/node/config/cluster_file.hpp"
-#include "synod/actors/node/config/config_files.hpp"
 #include "synod/actors/node/config/groups.hpp"
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
@@ -20,7 +19,7 @@ namespace {
 class replica_finder : public caf::event_based_actor {
 public:
   replica_finder(caf::actor_config& config, std::shared_ptr<const replica_finder_options> options)
-    : event_based_actor{config}, options_{std::move(options)}, keys_{std::make_shared<cluster_keys>(options_->config)} {
+    : event_based_actor{config}, options_{std::move(options)}, keys_{options_->secrets->keys()} {
     use_file(options_->config);
     for (auto& node : options_->config.nodes_and_seeds())
       if (node.name.empty())
@@ -107,11 +106,9 @@ private:
       options_->on_contact(is_connected);
     if (asks_all && !is_connected && !options_->config.path.empty())
       read_file_again();
-    if (asks_all && options_->present_secrets && keys_->are_secret())
-      keys_->replace(options_->present_secrets());
-    else if (auto& file = options_->config.secret_file; asks_all && !file.empty())
-      if (auto secrets = read_secrets(file)) // The operator may change the secret.
-        keys_->replace(*secrets);
+    if (asks_all && options_->present_secrets)
+      if (auto present = options_->present_secrets(); std::exchange(secrets_, present) != present)
+        options_->secrets->replace_secrets(present);
     // A seed may lead to a connected node, and a second link to a process would close the first one.
     auto has_link = std::ranges::any_of(targets_, [](auto& entry) { return entry.second.node != nullptr; });
     for (auto& [key, to] : targets_)
@@ -242,7 +239,8 @@ private:
   }
 
   std::shared_ptr<const replica_finder_options> options_;
-  std::shared_ptr<cluster_keys> keys_;
+  std::shared_ptr<const cluster_keys> keys_;
+  std::vector<std::string> secrets_ = options_->config.secrets;
   std::map<std::string, target> targets_; // by address
   std::optional<uint64_t> cluster_id_;    // of the first node that has answered
   node_id last_number_ = 0;

@@ -1,7 +1,7 @@
 // Keeps a client outside the cluster connected to the replicas.
 #pragma once
 
-#include "synod/actors/role/cluster.hpp"
+#include "synod/actors/node/config/credentials.hpp"
 
 #include <caf/all.hpp>
 #include <spdlog/logger.h>
@@ -10,9 +10,10 @@ namespace synod {
 
 struct replica_finder_options {
   cluster config;
-  std::string machine; ///< the state machine that the nodes must have; empty: any
-  std::string types;   ///< the text of the client's `layout`; empty: any
-  caf::actor client;   ///< receives a `peer` message for each replica that is reached or lost
+  std::shared_ptr<credentials> secrets; ///< loaded, and polling
+  std::string machine;                  ///< the state machine that the nodes must have; empty: any
+  std::string types;                    ///< the text of the client's `layout`; empty: any
+  caf::actor client;                    ///< receives a `peer` message for each replica that is reached or lost
   std::shared_ptr<spdlog::logger> log;
   std::chrono::nanoseconds timeout; ///< for the first replica
   std::function<void(const std::string& why)>
@@ -22,7 +23,7 @@ struct replica_finder_options {
   std::function<void(const caf::error& problem)> on_outcome;
   /// Gets whether some replica answers, four times a second in the loop. May be empty.
   std::function<void(bool is_connected)> on_contact;
-  /// Asked every five seconds in the loop, instead of the secret file. May be empty.
+  /// Asked every five seconds in the loop, for secrets that have no file. May be empty.
   std::function<std::vector<std::string>()> present_secrets;
 };
 

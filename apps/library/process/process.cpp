@@ -141,6 +141,7 @@ uint64_t process::open_files_of_node() const {
 void process::load_credentials(const std::string& node) {
   if (credentials_)
     return;
+  std::vector<std::string> names;
   auto needs_users = false, needs_certificate = !connects() && config_->http_tls;
   // With open metrics, only the web UI needs the users, so a node without clients may lack their file.
   auto has_http_logins = !config_->metrics_open || ::access(config_->users_file.c_str(), R_OK) == 0
@@ -148,11 +149,12 @@ void process::load_credentials(const std::string& node) {
   for (auto& hosted : config_->nodes) {
     if (connects() && hosted.name != node)
       continue;
+    names.push_back(hosted.name);
     needs_users |= hosted.serves_clients() || (hosted.http && !is_loopback(hosted.http->host) && has_http_logins);
     needs_certificate |= hosted.serves_clients() || (hosted.http && config_->http_tls);
   }
-  credentials_.emplace(config_, log_of(node),
-                       needs_users ? deniable_commands(*config_, program_.known) : std::set<std::string>{});
+  credentials_.emplace(config_, log_of(node), needs_users ? deniable_commands(*config_, program_.known) : std::set<std::string>{},
+                       names);
   if (auto problem = credentials_->load(needs_users, needs_certificate)) {
     credentials_.reset();
     throw_if(problem);
@@ -299,7 +301,7 @@ void process::set_secrets(const std::vector<std::string>& secrets) {
     throw not_performed{text_of(problem)};
   if (!config_->secret_file.empty())
     throw not_performed{"secrets: this node reads them from " + config_->secret_file.string() + "; change that file instead"};
-  if (config_->secrets.empty()) // Its links are not encrypted.
+  if (config_->secrets.empty()) // Its links are not encrypted, or have only certificates.
     throw not_performed{"secrets: this node has started without cluster_options::secrets; restart all nodes with them"};
   with_system("node::set_secrets", [&](auto&) {
     std::lock_guard guard{state_mutex_};

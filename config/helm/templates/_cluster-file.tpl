@@ -9,12 +9,23 @@
 {{ .Release.Name }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* Not empty if the nodes accept the shared secret. */}}
+{{- define "synod.usesSecret" -}}
+{{- if or (not .Values.nodeTls.secret) .Values.nodeTls.keepsSecret }}true{{ end }}
+{{- end }}
+
 {{/* The part of the cluster file whose changes need a restart. Values are written as JSON, because toToml turns 1 into 1.0. */}}
 {{- define "synod.settings" -}}
 {{- $all := dict "cluster" .Release.Name "secret-file" "secret" "users-file" "users" "drain-time" "5s"
       "metrics-open" (or .Values.monitoring.open .Values.monitoring.podMonitor) "state-machine" (dict "name" .Values.stateMachine) }}
 {{- if .Values.tls.secret }}
 {{- $_ := set $all "resp-tls" (dict "certificate" "tls.crt" "key" "tls.key") }}
+{{- end }}
+{{- if .Values.nodeTls.secret }}
+{{- $_ := set $all "node-tls" (dict "certificate" "node.crt" "key" "node.key" "authorities" "node-ca.crt") }}
+{{- end }}
+{{- if not (include "synod.usesSecret" .) }}
+{{- $_ := unset $all "secret-file" }}
 {{- end }}
 {{- range $key, $value := mergeOverwrite $all .Values.config }}
 {{- if kindIs "map" $value }}

@@ -3,7 +3,7 @@ app.kubernetes.io/name: synod
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
-{{/* The fields that all pods share. The last one is the list of volumes, which the caller may continue. */}}
+{{/* The fields that all pods share. Jobs get the client's certificate, unless the context has `isNode`. The last one is the list of volumes, which the caller may continue. */}}
 {{- define "synod.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
@@ -20,7 +20,12 @@ volumes:
       defaultMode: 0440
       sources:
         - configMap: {name: {{ quote .Release.Name }}}
-        - secret: {name: {{ .Values.secret | default .Release.Name | quote }}, items: [{key: secret, path: secret}, {key: users, path: users}]}
+        - secret: {name: {{ .Values.secret | default .Release.Name | quote }}, items: [{{ if include "synod.usesSecret" . }}{key: secret, path: secret}, {{ end }}{key: users, path: users}]}
+        {{- if .Values.nodeTls.secret }}
+        - secret:
+            name: {{ .isNode | empty | ternary (required "nodeTls.secret needs nodeTls.clientSecret" .Values.nodeTls.clientSecret) .Values.nodeTls.secret | quote }}
+            items: [{key: tls.crt, path: node.crt}, {key: tls.key, path: node.key}, {key: ca.crt, path: node-ca.crt}]
+        {{- end }}
         {{- with .Values.tls.secret }}
         - secret: {name: {{ quote . }}}
         {{- end }}

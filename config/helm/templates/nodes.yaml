@@ -27,7 +27,7 @@ spec:
       labels: {{ merge (dict "synod/is-node" "true" "synod/has-gateway" (has "gateway" $group.roles | toString)) $labels $.Values.podLabels | toJson }}
       annotations: {{ merge (dict "synod/settings" (print (include "synod.settings" $) $group.roles $.Values.listen (ternary "sentinel" "" $.Values.sentinel) | sha256sum)) $.Values.podAnnotations | toJson }}
     spec:
-      {{- include "synod.pod" $ | nindent 6 }}
+      {{- include "synod.pod" (dict "isNode" true "Values" $.Values "Release" $.Release) | nindent 6 }}
         - {name: pages, emptyDir: {medium: Memory}} # Outlasts the restarts of the container.
         {{- if not $hasData }}
         - {name: data, emptyDir: {}}

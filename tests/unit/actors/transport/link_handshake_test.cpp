@@ -156,9 +156,9 @@ TEST_CASE_FIXTURE(fixture, "every secret is accepted, the first one connects, an
   of_connecting.keys = keys_with({"old", "unknown"});
   REQUIRE(run());
   auto accepted = accepting->finish(-1);
-  CHECK(!accepted.is_revoked());
+  CHECK(!accepted.why_revoked());
   keys->replace({"new"});
-  CHECK(accepted.is_revoked());
+  CHECK(accepted.why_revoked());
   CHECK(!run());
 }
 

@@ -29,7 +29,7 @@ std::string agreement_of(const std::string& table, const std::string& key, const
     return key == "name" || key == "roles" || key == "address" || key == "groups" ? "members" : "no";
   if (key == "cluster" || key == "name" || key == "groups")
     return "**yes**";
-  if (table.empty() || table == "resp-tls")
+  if (table.empty() || table.ends_with("-tls"))
     return key == "secret-file" ? "its content" : "no";
   auto config = dev_cluster(3, 7101, known);
   config.role_options.at("leader").set("lease", int64_t{1000}); // Without a lease, its further options have no effect.
@@ -73,7 +73,7 @@ TEST_CASE("the reference of the cluster file is current") {
 TEST_CASE("the reference has exactly the keys that the parser accepts outside of the tables of options") {
   auto known = test::with_redis();
   auto tables = key_tables(known);
-  for (auto& table : std::span{tables}.first(3)) {
+  for (auto& table : std::span{tables}.first(4)) {
     auto error = text_of(parse_cluster(table.header + "\nunknown = 1", "file", known).error());
     std::istringstream list{error.substr(error.find("one of:") + 7)};
     std::set<std::string> accepted, described;
