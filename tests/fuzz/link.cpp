@@ -1,4 +1,5 @@
-// Fuzzes the input of a link: the handshake of an unauthenticated peer, and the frames of a member.
+// Fuzzes the input of a link: the handshakes with a secret and with certificates, and the frames of a member or a client.
+#include "actors/transport/test_authority.hpp"
 #include "synod/actors/role/hosting/error_handlers.hpp"
 #include "synod/actors/transport/basp_link.hpp"
 #include "synod/actors/transport/link_handshake.hpp"
@@ -39,6 +40,34 @@ void fuzz_handshake(FuzzedDataProvider& input) {
     std::abort();
 }
 
+/// Damages each flight between two real sides. The accepting side may complete only with the name that the certificate has.
+void fuzz_certificates(FuzzedDataProvider& input) {
+  static const auto holders = [] {
+    const test::test_authority own, foreign;
+    return std::array{own.keys_for("DNS:a"), own.keys_for("DNS:b"), own.keys_for("DNS:b", "clientAuth"),
+                      foreign.keys_for("DNS:b")};
+  }();
+  auto holder = input.ConsumeIntegralInRange<size_t>(0, holders.size() - 1);
+  auto claimed = input.ConsumeBool() ? input.PickValueInArray({"", "a", "b"}) : input.ConsumeRandomLengthString(20);
+  link_handshake connecting{tls_side::connects, {holders[holder], claimed, "one"}};
+  link_handshake accepting{tls_side::accepts, {holders[0], "a", "other"}};
+  auto pass = [&](link_handshake& from, link_handshake& to) {
+    auto flight = from.take_output();
+    if (input.ConsumeIntegralInRange(0, 3) == 3)
+      damage(flight, input);
+    to.receive(flight);
+  };
+  for (int round = 0; round < 2; ++round) {
+    pass(connecting, accepting);
+    pass(accepting, connecting);
+  }
+  if (!accepting.is_complete())
+    return;
+  auto proved = accepting.finish(-1).certified_node;
+  if (holder == 3 || !proved || !(proved->empty() || (holder == 0 && proved == "a") || (holder == 1 && proved == "b")))
+    std::abort();
+}
+
 class fuzzed_process {
 public:
   /// Sends frames over a new link, and waits until the process has closed it.
@@ -55,7 +84,9 @@ public:
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_STREAM, 0, ends) != 0)
       std::abort();
-    remote_link::accept(system_, {ends[0]}, caf::actor_cast<caf::strong_actor_ptr>(receiver));
+    const std::optional<std::string> certified_nodes[] = {std::nullopt, "b", ""};
+    remote_link::accept(system_, {.socket = ends[0], .certified_node = certified_nodes[bytes.size() % 3]},
+                        caf::actor_cast<caf::strong_actor_ptr>(receiver));
     ::send(ends[1], bytes.data(), bytes.size(), MSG_NOSIGNAL);
     ::shutdown(ends[1], SHUT_WR);
     for (char ignored[4096]; ::recv(ends[1], ignored, sizeof ignored, 0) > 0;) {
@@ -138,8 +169,10 @@ private:
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static auto* const process = new fuzzed_process;
   FuzzedDataProvider input{data, size};
-  if (input.ConsumeIntegralInRange(0, 15) == 15)
+  if (auto kind = input.ConsumeIntegralInRange(0, 15); kind == 15)
     fuzz_handshake(input);
+  else if (kind == 14)
+    fuzz_certificates(input);
   else
     process->run(input);
   return 0;

@@ -149,6 +149,7 @@ def test_each_procedure_of_the_page_is_followed():
         ("config.http-tls=true,config.allow-plain-traffic=true", "needs tls.secret"),
         ("config.auto-bootstrap=true,tls.secret=any", "autoBootstrap"),
         ("restore.survivors={synod-3},tls.secret=any", "found synod-3"),
+        ("nodeTls.secret=nodes,tls.secret=any", "needs nodeTls.clientSecret"),
         ("replicas=3", "passwords would cross the network in clear"),
         ("config.allow-plain-traffic=false", "passwords would cross the network in clear"),
     ],
@@ -169,6 +170,16 @@ def test_helm_template_bootstraps_and_allows_plain_traffic_only_on_request():
     assert "one-init-" not in template() and "allow-plain-traffic" not in template()
     assert "one-init-" in template("--set autoBootstrap=true")
     assert "allow-plain-traffic = true" in template("--set tls.secret=,config.allow-plain-traffic=true")
+
+
+def test_only_nodes_get_the_certificate_of_nodes_and_it_replaces_the_secret():
+    options = "--set autoBootstrap=true,backup.enabled=true,nodeTls.secret=of-nodes,nodeTls.clientSecret=of-jobs"
+    text = template(options)
+    for document in text.split("\n---\n"):
+        assert ('"of-nodes"' in document) == ("\nkind: StatefulSet" in document)
+        assert ('"of-jobs"' in document) == ("\nkind: Job" in document or "\nkind: CronJob" in document)
+    assert "node-ca.crt" in text and "secret-file" not in text and "key: secret" not in text
+    assert "secret-file" in template(options + ",nodeTls.keepsSecret=true")
 
 
 def test_no_write_is_lost_through_an_upgrade_deleted_pods_a_deleted_claim_and_a_backup(space):

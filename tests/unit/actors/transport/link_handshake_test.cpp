@@ -1,5 +1,7 @@
 #include "synod/actors/transport/link_handshake.hpp"
 
+#include "actors/transport/test_authority.hpp"
+
 #include <doctest/doctest.h>
 #include <openssl/ssl.h>
 
@@ -74,6 +76,69 @@ TEST_CASE_FIXTURE(fixture, "two processes of a cluster learn each other's node a
     b->output().back() ^= 1;
     CHECK(transfer(*b, *a) == "failure");
   }
+}
+
+TEST_CASE_FIXTURE(fixture, "a link uses a common secret, and otherwise certificates, which prove the node") {
+  const test::test_authority authority;
+  auto certified_by = [&](std::vector<std::string> of_b, std::vector<std::string> of_a) {
+    of_connecting.keys = authority.keys_for("DNS:b", authority.node_usages, std::move(of_b));
+    of_accepting.keys = authority.keys_for("DNS:other,DNS:a", authority.node_usages, std::move(of_a));
+    REQUIRE_MESSAGE(run(100), accepting->refusal().value_or(""), connecting->refusal().value_or(""));
+    auto b = connecting->finish(-1), a = accepting->finish(-1);
+    b.tls->write("from b");
+    CHECK(transfer(*b.tls, *a.tls) == "from b");
+    CHECK((!a.why_revoked() && !b.why_revoked()));
+    return a.certified_node.value_or("secret") + " " + b.certified_node.value_or("secret");
+  };
+  CHECK(certified_by({}, {}) == "b a");
+  CHECK(certified_by({"old"}, {}) == "b a");
+  CHECK(certified_by({}, {"old"}) == "b a");
+  CHECK(certified_by({"new"}, {"old"}) == "b a");
+  CHECK(certified_by({"old"}, {"old"}) == "secret secret");
+  of_connecting.keys = keys;
+  CHECK(run());
+  of_accepting.keys = authority.keys_for("DNS:a");
+  check_both_refuse("only one side has [node-tls]");
+  std::swap(of_connecting.keys, of_accepting.keys);
+  check_both_refuse("only one side has [node-tls]");
+  of_connecting.keys = keys_with({}); // Anybody can derive this key.
+  of_accepting.keys = authority.keys_for("DNS:a");
+  check_both_refuse("only one side has [node-tls]");
+}
+
+TEST_CASE_FIXTURE(fixture, "each side refuses a certificate that does not prove the other node, and both name the cause") {
+  const test::test_authority authority, foreign;
+  for (auto is_connecting : {true, false}) {
+    std::string name = is_connecting ? "b" : "a";
+    auto check_refused = [&](std::shared_ptr<cluster_keys> flawed, const std::string& flaw) {
+      (is_connecting ? of_connecting : of_accepting).keys = std::move(flawed);
+      (is_connecting ? of_accepting : of_connecting).keys = authority.keys_for("DNS:a,DNS:b");
+      CHECK(!run());
+      auto of_judge = (is_connecting ? accepting : connecting)->refusal().value_or("");
+      auto of_holder = (is_connecting ? connecting : accepting)->refusal().value_or("");
+      CHECK_MESSAGE(of_judge.starts_with("its certificate " + flaw), of_judge);
+      CHECK_MESSAGE(of_holder.starts_with("it refuses this process, whose certificate " + flaw), of_holder);
+    };
+    for (auto& other : {std::string{"c"}, std::string{"*"}, name + ".example", std::string{"A,DNS:B"}})
+      check_refused(authority.keys_for("DNS:" + other), "has another name");
+    check_refused(authority.keys_for("DNS:" + name, "clientAuth"), "lacks a key usage");
+  }
+  of_connecting.keys = foreign.keys_for("DNS:b");
+  of_accepting.keys = authority.keys_for("DNS:a");
+  CHECK(!run());
+  CHECK(connecting->refusal().value_or("").starts_with("its certificate has an unknown authority"));
+}
+
+TEST_CASE_FIXTURE(fixture, "a client's certificate connects without a node's name, and its client verifies any node") {
+  const test::test_authority authority;
+  of_connecting = {authority.keys_for("DNS:b", "clientAuth"), "", "one"};
+  of_accepting.keys = authority.keys_for("DNS:a");
+  REQUIRE(run());
+  CHECK(accepting->finish(-1).certified_node == "");
+  of_accepting.keys = authority.keys_for("DNS:c");
+  CHECK(!run());
+  of_accepting.node = "";
+  CHECK(!run());
 }
 
 TEST_CASE_FIXTURE(fixture, "both sides name bytes that were changed in transit, and no certificate") {
