@@ -118,6 +118,7 @@ struct Reply {
     verbatim @8;             # `bulk` is a format of three letters, a colon and a text
     encoded @9;              # `bulk` is a typed result that is too large for arrays; only the library can decode it
     packed @10;              # `bulk` has nested arrays (packed_reply.hpp); from rules 3 on, and only with `takesPacked`
+    refusal @11;             # `array` has the error of a std::expected, as a text for Redis clients and as a value
   }
   errorKind @8 :ErrorKind;   # for `error`; the text proves nothing, because a state machine can return any text
   enum ErrorKind {

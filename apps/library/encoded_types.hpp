@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -47,7 +48,8 @@ constexpr bool is_array<std::array<T, Size>> = true;
 template <class T>
 concept has_codec = requires { sizeof(codec<T>); };
 template <class T>
-concept is_container = requires(T all, typename T::value_type one) { all.insert(all.end(), std::move(one)); };
+concept is_container =
+  !is_a<T, std::expected> && requires(T all, typename T::value_type one) { all.insert(all.end(), std::move(one)); };
 template <class T>
 constexpr bool is_bytes = std::is_same_v<T, std::string> || std::is_same_v<T, std::vector<char>>
                           || std::is_same_v<T, std::vector<uint8_t>> || std::is_same_v<T, std::vector<std::byte>>;
@@ -148,6 +150,23 @@ using field_references = decltype(internal::fields_of(std::declval<T&>()));
 template <template <class...> class Template, class... Ts>
 type_list<std::remove_cvref_t<Ts>...> plain_arguments(Template<Ts...>*);
 
+/// Calls `use` with the error or the value of a `std::expected`. A `void` value is a `std::monostate`, as in a variant.
+template <class Expected>
+void visit_expected(Expected& either, const auto& use) {
+  if (!either)
+    use(either.error());
+  else if constexpr (std::monostate none; std::is_void_v<typename Expected::value_type>)
+    use(none);
+  else
+    use(*either);
+}
+
+/// Returns a `std::expected` with the initial value of its error if `index` is 1, and otherwise of its value.
+template <class Expected>
+Expected initial_alternative(uint64_t index) {
+  return index == 1 ? Expected{std::unexpect} : Expected{};
+}
+
 /// Returns a `type_list` of the direct parts of a type: its fields, alternatives, element or representation.
 template <class T>
 constexpr auto parts_of() {
@@ -155,6 +174,9 @@ constexpr auto parts_of() {
     return type_list<>{};
   else if constexpr (is_tuple<T> || is_a<T, std::variant>)
     return decltype(plain_arguments(std::declval<T*>())){};
+  else if constexpr (is_a<T, std::expected>)
+    return type_list<std::conditional_t<std::is_void_v<typename T::value_type>, std::monostate, typename T::value_type>,
+                     typename T::error_type>{};
   else if constexpr (is_struct<T>)
     return decltype(plain_arguments(std::declval<field_references<T>*>())){};
   else if constexpr (std::is_enum_v<T>)

@@ -16,8 +16,8 @@
 #include <utility>
 
 /// Encodes values so that equal values give equal bytes on every host. Supported are integers, `bool`, enums, `float`, `double`,
-/// `std::string`, durations and time points, `array`, `vector`, `deque`, `list`, sets, maps, `optional`, `variant`, `pair`,
-/// `tuple`, and structs of up to 20 such public fields. Any other class can use `SYNOD_FIELDS`, or specialize `codec`.
+/// `std::string`, durations and time points, `array`, `vector`, `deque`, `list`, sets, maps, `optional`, `variant`, `expected`,
+/// `pair`, `tuple`, and structs of up to 20 such public fields. Any other class can use `SYNOD_FIELDS`, or specialize `codec`.
 ///
 /// Numbers are varints (LEB128). A struct is its number of fields, followed by the fields. Fields at its end that have their
 /// initial values are left out, so appending a field changes no bytes until the field is set.
@@ -136,7 +136,7 @@ size_t count_set_fields(const T& value, const T& initial, std::index_sequence<Is
 /// Avoids encoding `value`, which may be most of the state.
 template <class T>
 bool has_same_bytes(const T& value, const T& initial) {
-  if constexpr (has_codec<T> || is_real<T> || is_time<T>) {
+  if constexpr (has_codec<T> || is_real<T> || is_time<T> || is_a<T, std::expected>) {
     return encoding::encode(value) == encoding::encode(initial);
   } else if constexpr (std::is_scalar_v<T> || is_bytes<T>) {
     return value == initial;
@@ -255,6 +255,9 @@ void write(writer& to, const T& value) {
   } else if constexpr (is_a<T, std::variant>) {
     to.number(value.index());
     std::visit([&](auto& held) { encoding::write(to, held); }, value);
+  } else if constexpr (is_a<T, std::expected>) { // Like a variant of the value and the error.
+    to.number(!value);
+    internal::visit_expected(value, [&](auto& held) { encoding::write(to, held); });
   } else if constexpr (is_array<T>) {
     to.number(0); // Even an empty array needs a byte.
     for (auto& element : value)
@@ -325,6 +328,9 @@ void read(reader& from, T& value) {
     [&]<size_t... Is>(std::index_sequence<Is...>) {
       ((Is == index ? encoding::read(from, value.template emplace<Is>()) : void()), ...);
     }(std::make_index_sequence<std::variant_size_v<T>>{});
+  } else if constexpr (is_a<T, std::expected>) {
+    value = internal::initial_alternative<T>(from.number(1));
+    internal::visit_expected(value, [&](auto& held) { encoding::read(from, held); });
   } else if constexpr (is_array<T>) {
     from.number(0);
     for (auto& element : value)

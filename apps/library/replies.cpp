@@ -26,8 +26,8 @@ std::string refusal_text(const command_error& refusal) {
 
 void write_reply(const reply_value& value, reply to, uint16_t rules) {
   using shape = schema::Reply::Shape;
-  constexpr shape shapes[] = {shape::PLAIN,   shape::DECIMAL,    shape::MAP,   shape::PAIRS,
-                              shape::ENCODED, shape::BIG_NUMBER, shape::PACKED};
+  constexpr shape shapes[] = {shape::PLAIN,   shape::DECIMAL,    shape::MAP,    shape::PAIRS,
+                              shape::ENCODED, shape::BIG_NUMBER, shape::PACKED, shape::REFUSAL};
   auto meaning = shapes[static_cast<size_t>(value.shape)];
   to.shape(meaning == shape::BIG_NUMBER && rules < first_rules_with_big_numbers ? shape::PLAIN : meaning);
   switch (value.type) {
@@ -65,6 +65,8 @@ reply_value value_of(schema::Reply::Reader reply) {
                 reply.getShape() == schema::Reply::Shape::PACKED ? reply_value::meaning::packed : reply_value::meaning::plain};
     case schema::Reply::ARRAY: {
       reply_value all{kind::array};
+      if (reply.getShape() == schema::Reply::Shape::REFUSAL)
+        all.shape = reply_value::meaning::refusal;
       all.elements.reserve(reply.getArray().size());
       for (auto element : reply.getArray())
         all.elements.push_back(value_of(element));

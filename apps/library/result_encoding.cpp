@@ -92,6 +92,24 @@ size_t bytes_of_reals(std::string_view values) {
   return bytes;
 }
 
+constexpr size_t max_refusal_text_bytes = 512;
+
+/// Sessions keep replies, so this form must never change.
+void append_text(std::string& to, const reply_value& value) {
+  if (value.type == reply_value::kind::integer) {
+    to +=
+      value.shape == meaning::big_number ? std::to_string(static_cast<uint64_t>(value.integer)) : std::to_string(value.integer);
+  } else if (value.type != reply_value::kind::array) {
+    to += value.type == reply_value::kind::nil ? "nil" : value.text.substr(0, max_refusal_text_bytes);
+  } else {
+    auto is_map = value.shape == meaning::map;
+    to += is_map ? '{' : '[';
+    for (size_t i = 0; i < value.elements.size() && to.size() < max_refusal_text_bytes; ++i)
+      append_text(to.append(i == 0 ? "" : is_map && i % 2 == 1 ? ": " : ", "), value.elements[i]);
+    to += is_map ? '}' : ']';
+  }
+}
+
 } // namespace
 
 reply_value unpacked(const reply_value& reply, bool has_shapes) {
@@ -109,6 +127,16 @@ reply_value unpacked(const reply_value& reply, bool has_shapes) {
 namespace internal {
 
 // -- writing --------------------------------------------------------------------
+
+reply_value refusal_of(const reply_value& error) {
+  reply_value both{.type = reply_value::kind::array,
+                   .elements = {{.type = reply_value::kind::bulk}, unpacked(error, true)},
+                   .shape = meaning::refusal};
+  auto& text = both.elements[0].text;
+  append_text(text, both.elements[1]);
+  text.resize(std::min(text.size(), max_refusal_text_bytes));
+  return both;
+}
 
 void result_writer::text(std::string_view bytes) {
   bytes_ += reply::text_bytes + bytes.size();

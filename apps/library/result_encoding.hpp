@@ -12,7 +12,7 @@ namespace synod {
 struct reply_value {
   enum class kind : uint8_t { nil, status, error, integer, bulk, array };
   /// Selects a more specific type of RESP3, see `Reply.Shape` in client.capnp. Programs always receive `plain` replies.
-  enum class meaning : uint8_t { plain, decimal, map, pairs, encoded, big_number, packed };
+  enum class meaning : uint8_t { plain, decimal, map, pairs, encoded, big_number, packed, refusal };
 
   kind type = kind::nil;
   int64_t integer = 0; ///< with an error, Synod's own `Reply.ErrorKind`
@@ -174,17 +174,22 @@ void write_result(result_writer& out, const T& value, [[maybe_unused]] size_t de
       out.values.nil();
   } else if (depth >= packed_reply::max_depth) { // Each array takes two of the 32 levels of a message.
     out.text(encoding::to_argument(value, false));
-  } else if constexpr (is_a<T, std::variant>) {
+  } else if constexpr (is_a<T, std::variant> || is_a<T, std::expected>) {
     if (!out.array(2))
       return;
-    internal::write_result(out, value.index(), depth);
     auto write_held = [&]<class Held>(const Held& held) {
       if constexpr (std::is_same_v<Held, std::monostate>)
         out.values.nil();
       else
         internal::write_result(out, held, depth + 1);
     };
-    std::visit(write_held, value);
+    if constexpr (is_a<T, std::variant>) {
+      internal::write_result(out, value.index(), depth);
+      std::visit(write_held, value);
+    } else {
+      internal::write_result(out, !value, depth);
+      internal::visit_expected(value, write_held);
+    }
   } else if constexpr (is_struct<T>) {
     internal::write_fields(out, value, depth + 1, field_indices<T>{});
   } else {
@@ -281,6 +286,10 @@ void read_result(result_reader& in, const packed_reply::token& found, T& value, 
     throw_other_type();
   } else if constexpr (is_a<T, std::variant>) {
     internal::read_alternative(in, found, value, depth + 1, std::make_index_sequence<std::variant_size_v<T>>{});
+  } else if constexpr (is_a<T, std::expected>) {
+    expect_array(found, 2);
+    value = internal::initial_alternative<T>(internal::result_in<bool>(in, in.next(), depth));
+    internal::visit_expected(value, [&](auto& held) { internal::read_result(in, in.next(), held, depth + 1); });
   } else if constexpr (is_array<T>) {
     expect_array(found, value.size());
     for (auto& element : value)
@@ -292,12 +301,22 @@ void read_result(result_reader& in, const packed_reply::token& found, T& value, 
   }
 }
 
+/// Returns an array of the shape `refusal`, with the text of an error for Redis clients, and the reply for the error's value.
+reply_value refusal_of(const reply_value& error);
+
 } // namespace internal
 
-/// Like `to_reply`, but an array has the shape `packed`.
-template <class T>
+/// Like `to_reply`, but an array has the shape `packed`. `IsWhole` is false for the value or the error of a `std::expected`.
+template <class T, bool IsWhole = true>
 reply_value to_packed_reply(const T& value, const known_fields& known = {}) {
-  if constexpr (internal::is_bytes<T>) { // Saves a copy.
+  if constexpr (IsWhole && internal::is_a<T, std::expected> && !internal::has_codec<T>) {
+    if (!value)
+      return internal::refusal_of(encoding::to_packed_reply<typename T::error_type, false>(value.error(), known));
+    if constexpr (std::is_void_v<typename T::value_type>)
+      return {reply_value::kind::status, 0, "OK"};
+    else
+      return encoding::to_packed_reply<typename T::value_type, false>(*value, known);
+  } else if constexpr (internal::is_bytes<T>) { // Saves a copy.
     return {reply_value::kind::bulk, 0, encoding::to_argument(value, false)};
   } else if constexpr (std::is_integral_v<T> && !std::is_same_v<T, char> && !internal::has_codec<T>) {
     // Packing would add 5 % to the instructions of a small call.
@@ -324,7 +343,8 @@ reply_value unpacked(const reply_value& reply, bool has_shapes);
 
 /// Returns the reply for a result. Sequences, sets and tuples become arrays. Maps become maps, and so do structs, with the names
 /// of the fields that are `known`. An optional is nil or its value, and a variant is its index and its value. Enums and times are
-/// numbers.
+/// numbers. A whole result of the type `std::expected` is its value, or an error for Redis clients. Elsewhere it is like a
+/// variant.
 ///
 /// Codecs, nested optionals and all that lies within 8 arrays have the binary encoding. So does a whole result whose arrays would
 /// exceed the size of a reply. Sessions keep replies, so these rules must never change.
@@ -334,10 +354,21 @@ reply_value to_reply(const T& value, const known_fields& known = {}) {
 }
 
 /// Returns the result in a reply. Skips appended fields, and leaves missing ones at their initial values. Throws `decode_error`.
-template <class T>
+template <class T, bool IsWhole = true>
 T from_reply(const reply_value& reply) {
-  internal::result_reader in{reply};
-  return internal::result_in<T>(in, in.first(), 0);
+  if constexpr (IsWhole && internal::is_a<T, std::expected> && !internal::has_codec<T>) {
+    if (reply.shape == reply_value::meaning::refusal) {
+      internal::expect_type(reply.elements.size() == 2);
+      return T{std::unexpect, encoding::from_reply<typename T::error_type, false>(reply.elements[1])};
+    }
+    if constexpr (std::is_void_v<typename T::value_type>)
+      return T{};
+    else
+      return T{std::in_place, encoding::from_reply<typename T::value_type, false>(reply)};
+  } else {
+    internal::result_reader in{reply};
+    return internal::result_in<T>(in, in.first(), 0);
+  }
 }
 
 } // namespace synod::encoding

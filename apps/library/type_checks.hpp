@@ -83,7 +83,7 @@ constexpr flaw flaw_of() {
   if constexpr (std::is_const_v<T>)
     return flaw::read_only;
   else if constexpr (has_codec<T> || std::is_void_v<T> || std::is_enum_v<T> || is_time<T> || is_array<T> || is_a<T, std::optional>
-                     || is_a<T, std::variant>)
+                     || is_a<T, std::variant> || is_a<T, std::expected>)
     return flaw::none;
   else if constexpr (std::is_array_v<T>)
     return flaw::c_array;

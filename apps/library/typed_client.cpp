@@ -7,6 +7,8 @@ namespace synod {
 namespace {
 
 reply_value plain_reply(const reply_value& reply) {
+  if (reply.shape == reply_value::meaning::refusal)
+    throw command_error{reply.elements.at(0).text};
   return encoding::unpacked(unless_error(reply), false);
 }
 

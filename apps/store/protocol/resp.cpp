@@ -487,6 +487,8 @@ void writer::reply(schema::Reply::Reader source) {
     case schema::Reply::NO_ARRAY:
       return no_array();
     case schema::Reply::ARRAY:
+      if (source.getShape() == schema::Reply::Shape::REFUSAL && source.getArray().size() > 0 && source.getArray()[0].isBulk())
+        return error("REFUSED " + std::string{view(source.getArray()[0].getBulk())});
       return elements(source.getArray(), source.getShape());
   }
   nil(); // A reply type from a newer version of Synod.
