@@ -103,6 +103,8 @@ public:
     auto deadline = state_.machine.next_deadline();
     if (!deadline || *deadline <= state_.log_time) // The state machine needs several batches for what is due.
       return deadline;
+    if (auto interval_ms = state_.machine.traits().max_batch_interval_ms; interval_ms > 0)
+      deadline = std::min(*deadline, state_.log_time + interval_ms);
     return std::max(*deadline, paced_until_ - (prompt_deadlines - 1) * deadline_interval_ms);
   }
 

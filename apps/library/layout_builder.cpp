@@ -36,6 +36,10 @@ void layout_builder::add_state(const type_facts* facts) {
   add_root("state", facts, built_.version);
 }
 
+void layout_builder::add_deadlines(uint16_t since) {
+  built_.entries.push_back({std::string{layout::deadlines_path}, since, fmt::format("on_deadline since {}", since), "the state"});
+}
+
 void layout_builder::add_command(const std::string& name, bool is_read, const type_facts& command, const type_facts* result) {
   add_root((is_read ? "read " : "write ") + without_separators(name), &command, std::nullopt);
   add_root("result " + without_separators(name), result, built_.version + 1);

@@ -18,6 +18,7 @@ public:
 
   /// Earlier versions may lack fields of the state. `facts` is null if the state has its own snapshots.
   void add_state(const encoding::type_facts* facts);
+  void add_deadlines(uint16_t since);
   /// Earlier versions may lack only the declared fields of a command, but any fields of its result. `result` is null for `void`.
   void add_command(const std::string& name, bool is_read, const encoding::type_facts& command,
                    const encoding::type_facts* result);

@@ -10,6 +10,7 @@
 #include "synod/apps/library/layout_builder.hpp"
 #include "synod/apps/library/redo_log.hpp"
 #include "synod/apps/library/replies.hpp"
+#include "synod/messages/batch.hpp"
 #include "synod/messages/interruption.hpp"
 
 #include <highwayhash/sip_hash.h>
@@ -99,6 +100,7 @@ private:
 class basic_machine::adapter final : public state_machine,
                                      private machine_storage,
                                      private machine_work,
+                                     private machine_expiry,
                                      private notification_sink {
 public:
   adapter(std::shared_ptr<const basic_machine> described, std::string types, size_t kept_bytes)
@@ -134,14 +136,26 @@ public:
             .engine = functions_.engine ? functions_.engine(state_.get()) : storage_engine{},
             .reader_threads = described_->reader_threads_,
             .storage = functions_.open ? this : nullptr,
-            .work = described_->may_block_ ? nullptr : this};
+            .expiry = functions_.on_deadline ? this : nullptr,
+            .work = described_->may_block_ ? nullptr : this,
+            .pauses_in_begin_batch = functions_.on_deadline != nullptr,
+            .max_batch_interval_ms = functions_.on_outage ? min_outage.count() / 2 : 0};
   }
 
   void begin_batch(context& at) override {
     last_ = {at.slot};
     group_ = at.group;
     writes_ = 0;
+    version_ = at.version;
+    if (functions_.on_deadline)
+      handle_deadlines(at);
   }
+
+  /// The replica also asks while a command is paused, and the state may then be half changed.
+  std::optional<int64_t> next_deadline() const override {
+    return deadline_.transform([this](int64_t time) { return std::max(time, retry_at_); });
+  }
+  void end_session(uint64_t, std::optional<uint64_t>, machine_context&) override {}
 
   void apply(arguments command, reply result, context& at) override {
     while (reading_)
@@ -161,7 +175,14 @@ public:
     std::optional<read_in_transaction> of_read;
     if (may_lose_writes_ && at.attempt)
       current.attempt = entry.is_read ? &of_read.emplace(*at.attempt) : at.attempt;
-    auto has_succeeded = perform(entry, command, at, &current, result);
+    auto has_succeeded = false;
+    try {
+      has_succeeded = perform(entry, command, at, &current, result);
+    } catch (const std::exception&) { // The earlier changes remain.
+      update_deadline();
+      throw;
+    }
+    update_deadline();
     if (!may_lose_writes_ || entry.is_read)
       return;
     if (has_succeeded)
@@ -233,7 +254,7 @@ public:
     return true;
   }
 
-  void restore(const chunk_reader& read, uint16_t) override {
+  void restore(const chunk_reader& read, uint16_t version) override {
     std::optional<std::string> first = read();
     if (synod::layout::parse(*first)) { // The output of `snapshot` has no layout.
       if (auto problem = layout_conflict(layout_, *first, "the snapshot", synod::layout::scope::snapshot))
@@ -251,9 +272,13 @@ public:
     } catch (const decode_error& why) {
       throw std::runtime_error{std::string{"the state cannot be decoded: "} + why.what()};
     }
+    version_ = version;
+    update_deadline();
   }
 
 private:
+  static constexpr std::chrono::milliseconds min_outage{1000}; // Determines results, so it must never change.
+
   struct row {
     command_spec spec;
     const command_entry* entry;
@@ -266,6 +291,50 @@ private:
     uint64_t writes = 0;
     size_t uncommitted = 0;
   };
+
+  void update_deadline() {
+    if (functions_.next_deadline && version_ >= described_->deadlines_since_)
+      deadline_ = functions_.next_deadline(state_.get()).transform([](step::time time) {
+        return std::clamp<int64_t>(time.time_since_epoch().count(), 0, bounded_time(INT64_MAX));
+      });
+  }
+
+  /// If the deadline stays, the next batch waits. Otherwise a mistake in `on_deadline` would fill the log with empty batches.
+  void handle_deadlines(context& at) {
+    constexpr int max_calls = 1024; // The next batch continues.
+    constexpr int64_t retry_ms = 100;
+    update_deadline(); // The version may have risen.
+    if (std::chrono::milliseconds gap{at.elapsed_ms}; deadline_ && functions_.on_outage && gap > min_outage && at.slot > 1)
+      run_between_commands("on_outage", at, [&](step& current) { functions_.on_outage(state_.get(), gap, current); });
+    auto on_deadline = [&](step& current) { functions_.on_deadline(state_.get(), current); };
+    auto is_due = [&] { return deadline_ && *deadline_ <= at.now; };
+    auto before = deadline_;
+    for (int calls = 0; is_due() && calls < max_calls; ++calls)
+      if (!run_between_commands("on_deadline", at, on_deadline))
+        break;
+    retry_at_ = is_due() && deadline_ <= before ? at.now + retry_ms : 0;
+  }
+
+  /// Treats exceptions like those of `apply`. Returns false after one.
+  bool run_between_commands(const char* name, context& at, const std::function<void(step&)>& run) {
+    while (reading_)
+      context::pause();
+    applying_ = &at;
+    auto current = step_of({at.now, last_, at.version, ++writes_, at.rules, at.secret}, *this);
+    auto has_returned = false;
+    try {
+      run(current);
+      has_returned = true;
+    } catch (const std::bad_alloc&) {
+      throw;
+    } catch (const std::system_error&) {
+      throw;
+    } catch (const std::exception& why) {
+      at.warn(fmt::format("{} has thrown: {};", name, why.what()));
+    }
+    update_deadline();
+    return has_returned;
+  }
 
   std::vector<row> rows() const {
     std::vector<row> all;
@@ -386,7 +455,10 @@ private:
   snapshot_stream* reading_ = nullptr; // the snapshot that still reads `state_`
   position last_;
   key_group group_;
-  uint64_t writes_ = 0; // in this batch; from rules 3 on, reads in a slot count too
+  uint16_t version_ = 0;            // of the latest batch
+  std::optional<int64_t> deadline_; // of the state after its latest change
+  int64_t retry_at_ = 0;            // delays only the proposal of a batch, so replicas may differ in it
+  uint64_t writes_ = 0;             // in this batch; from rules 3 on, reads in a slot count too
   bool may_lose_writes_ = functions_.open && functions_.enclose;
   redo_log uncommitted_;
   operation_start operation_;
@@ -450,7 +522,7 @@ void basic_machine::drop_unset_fields(const command_entry& command, std::vector<
 }
 
 uint16_t basic_machine::newest_version() const {
-  auto newest = std::max<uint16_t>(newest_version_, 1);
+  auto newest = std::max<uint16_t>({newest_version_, deadlines_since_, 1});
   for (auto& command : commands_)
     newest = std::max(newest, command.since);
   for (auto& field : appended_)
@@ -461,6 +533,8 @@ uint16_t basic_machine::newest_version() const {
 std::string basic_machine::layout() const {
   layout_builder types{newest_version(), appended_};
   types.add_state(state_facts_);
+  if (state_.on_deadline)
+    types.add_deadlines(deadlines_since_);
   for (auto& command : commands_)
     types.add_command(command.name, command.is_read, *command.facts, command.result);
   for (auto [name, facts] : notifications_)

@@ -23,15 +23,16 @@ struct state_machine_definition;
 /// call.
 class step {
 public:
-  step(std::chrono::sys_time<std::chrono::milliseconds> time, synod::position last, uint16_t in_use, uint64_t seed,
-       notification_sink& sink, uint16_t rules_in_use = 1)
-    : now{time}, position{last}, version{in_use}, rules{rules_in_use}, random_state_{seed}, sink_{sink} {}
+  using time = std::chrono::sys_time<std::chrono::milliseconds>;
 
-  const std::chrono::sys_time<std::chrono::milliseconds> now; ///< log time, which never decreases
-  synod::position position;                                   ///< the command's slot, and the last notification in it
-  const uint16_t version;                                     ///< the version of the state machine that the cluster uses
-  const uint16_t rules;                                       ///< the version of Synod's own rules that the cluster uses
-  key_group group{};                                          ///< `group.owns(key)` is false for the keys of other groups
+  step(time log_time, synod::position last, uint16_t in_use, uint64_t seed, notification_sink& sink, uint16_t rules_in_use = 1)
+    : now{log_time}, position{last}, version{in_use}, rules{rules_in_use}, random_state_{seed}, sink_{sink} {}
+
+  const time now;                     ///< log time, which never decreases
+  synod::position position;           ///< the command's slot, and the last notification in it
+  const uint16_t version;             ///< the version of the state machine that the cluster uses
+  const uint16_t rules;               ///< the version of Synod's own rules that the cluster uses
+  key_group group{};                  ///< `group.owns(key)` is false for the keys of other groups
   machine_attempt* attempt = nullptr; ///< only for `enclose`, because it differs between replicas; may be null
   /// \cond
   hash_key secret{}; // of `random`
@@ -147,6 +148,14 @@ concept opens_reader = requires(State& state, const std::filesystem::path& direc
 template <class State>
 concept encloses = requires(State& state, step& at, const std::function<void()>& command) { state.enclose(at, true, command); };
 
+template <class State>
+concept has_deadlines = requires(State& state, step& at) {
+  std::chrono::ceil<std::chrono::milliseconds>(*std::as_const(state).next_deadline()) <= at.now;
+  state.on_deadline(at);
+};
+template <class State>
+concept notes_outages = requires(State& state, step& at) { state.on_outage(std::chrono::milliseconds{}, at); };
+
 /// Reports optional members of a state that would otherwise be ignored. Fields may have any name.
 template <class State>
 void check_optional_members() {
@@ -167,6 +176,11 @@ void check_optional_members() {
   constexpr bool wants_status = describes<State> || (SYNOD_DECLARES(describe) && !requires(State& state) { state.describe(); });
   constexpr bool can_describe = describes<const State> || !wants_status;
   static_assert(can_describe, "Declare the function as void describe(synod::status_entries&) const, or rename it.");
+  constexpr bool wants_deadlines = notes_outages<State> || requires(State& state, step& at) { state.on_deadline(at); };
+  static_assert(has_deadlines<State> || !wants_deadlines,
+                "Deadlines need both std::optional<synod::step::time> next_deadline() const and void on_deadline(synod::step&).");
+  constexpr bool can_expire = !has_deadlines<State> || !is_stored<State>;
+  static_assert(can_expire, "A state on disk cannot have deadlines: send a command from a singleton instead.");
   constexpr bool has_version = SYNOD_DECLARES(version) || SYNOD_DECLARES(use_version) || SYNOD_DECLARES(supported_versions);
   static_assert(
     !has_version,
@@ -244,6 +258,10 @@ protected:
     std::vector<registered_function> (*registered_functions)(const void* state) = nullptr; // may stay null
     storage_format* (*file_format)(void* state) = nullptr;                                 // may stay null
     storage_engine (*engine)(const void* state) = nullptr;                                 // may stay null
+    // These three are null without deadlines. The last one may stay null.
+    std::optional<step::time> (*next_deadline)(const void* state) = nullptr;
+    void (*on_deadline)(void* state, step& at) = nullptr;
+    void (*on_outage)(void* state, std::chrono::milliseconds length, step& at) = nullptr;
   };
 
   explicit basic_machine(std::string name);
@@ -259,6 +277,7 @@ protected:
   state_functions state_;
   const encoding::type_facts* state_facts_ = nullptr; // null if the state has its own snapshots
   uint16_t newest_version_ = 1;
+  uint16_t deadlines_since_ = 1;
   size_t kept_notification_bytes_ = 1u << 20;
   bool may_block_ = false;
   unsigned reader_threads_ = 0;
@@ -294,8 +313,16 @@ private:
 ///     std::unique_ptr<snapshot_source> begin_snapshot();        // optional: lets writes continue
 ///     void describe(status_entries& to) const;                  // optional: status and metrics
 ///
-/// A state on disk defines the first three of these, and the next three, which `machine_storage` describes. Its destructor closes
-/// it, without a commit. `synod::sqlite::database` is such a state.
+/// A state in memory that does not block may have deadlines. Each replica calls the last two functions at the same position,
+/// before the commands of a slot. They may change the state and emit. Provisional: this may change in a minor release.
+///
+///     std::optional<step::time> next_deadline() const;   // the earliest one; must be fast
+///     void on_deadline(step& at);                        // repeated while `at.now` has reached it
+///     // Optional: the cluster has not served for about this long, while the state had a deadline. Precedes `on_deadline`.
+///     void on_outage(std::chrono::milliseconds length, step& at);
+///
+/// A state on disk defines the three functions for snapshots, and the next three, which `machine_storage` describes. Its
+/// destructor closes it, without a commit. `synod::sqlite::database` is such a state.
 ///
 ///     std::string open(const std::filesystem::path& directory);
 ///     void commit(std::string_view mark);
@@ -355,6 +382,15 @@ public:
         state_.registered_functions = [](const void* state) { return of(state).registered_functions(); };
       may_block_ = true;
     }
+    if constexpr (internal::has_deadlines<State>) {
+      state_.next_deadline = [](const void* state) -> std::optional<step::time> {
+        auto next = of(state).next_deadline();
+        return next ? std::optional{std::chrono::ceil<std::chrono::milliseconds>(*next)} : std::nullopt;
+      };
+      state_.on_deadline = [](void* state, step& at) { of(state).on_deadline(at); };
+    }
+    if constexpr (internal::notes_outages<State>)
+      state_.on_outage = [](void* state, std::chrono::milliseconds length, step& at) { of(state).on_outage(length, at); };
     if constexpr (internal::encloses<State>)
       state_.enclose = [](void* state, step& at, bool is_write, auto& command) { of(state).enclose(at, is_write, command); };
   }
@@ -404,9 +440,19 @@ public:
     return extended;
   }
 
+  /// Declares that version `first` has added the deadlines of the state. Replicas ignore them until the cluster uses that
+  /// version. Provisional: this may change in a minor release.
+  [[nodiscard]] machine deadlines(since first) const {
+    static_assert(internal::has_deadlines<State>, "The state lacks next_deadline() const and on_deadline(synod::step&).");
+    auto extended = *this;
+    extended.deadlines_since_ = first.version;
+    return extended;
+  }
+
   /// Declares that the functions of the state may wait or run for long. They then run in a thread of their own, so that the node
   /// keeps voting (`machine_traits::may_block`). A state on disk always may block.
   [[nodiscard]] machine may_block() const {
+    static_assert(!internal::has_deadlines<State>, "A state that may block cannot have deadlines: call step::pause() instead.");
     auto extended = *this;
     extended.may_block_ = true;
     return extended;

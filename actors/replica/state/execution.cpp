@@ -123,19 +123,21 @@ void execution::begin_batch(const message<schema::Pvalue>& decided) {
     key_for_hashes = hash_key::of(batch);
   adopt_version(batch);
   adopt_engine(batch);
-  log_time = std::max(log_time, bounded_time(batch.getTime()));
+  auto time_before = std::exchange(log_time, std::max(log_time, bounded_time(batch.getTime())));
   notifications.begin_era(slot_out, batch.getEra());
   notifications.begin_batch(slot_out, log_time);
   notifications.keep(machine.traits().kept_notification_bytes);
   context_ = batch_context();
-  if (!has_worker())
+  context_.elapsed_ms = log_time - time_before;
+  auto announces_at_once = !has_worker() && !machine.traits().pauses_in_begin_batch;
+  if (announces_at_once)
     announce_batch();
   machine.fit_into(batch.getMemoryBytes());
   for (auto expired : sessions.expire(log_time))
     machine.end_session(expired, std::nullopt, batch_context());
   is_marked_as_failed_ = batch.getFailed();
   batch_ = unfinished_batch{decided};
-  batch_->is_announced = !has_worker();
+  batch_->is_announced = announces_at_once;
   batch_->outcomes.reserve(requests);
   runner_.count_batch_work();
 }

@@ -53,6 +53,10 @@ std::optional<std::string> first_unmatched_entry(const layout& first, std::strin
                          "another value needs a backup and a restore",
                          entry.owner, entry.definition, first_name, is_missing ? "not set" : fmt::format("\"{}\"", match->second),
                          second_name);
+    if (path == layout::deadlines_path)
+      return fmt::format("{} (version {}) has {}, unlike {} (version {}). Released deadlines must stay, and new ones need "
+                         ".deadlines(synod::since{{VERSION}}) with a new version",
+                         first_name, first.version, entry.definition, second_name, second.version);
     if (path.starts_with(layout::functions_path))
       return fmt::format(
         "{} (version {}) has the {}, but {} (version {}) lacks it. A released function or collation must stay, and "

@@ -16,6 +16,8 @@ struct layout {
 
   /// The parents of the entries for `registered_function`.
   static constexpr std::string_view functions_path = "state functions", options_path = "state options";
+  /// The entry of a state with `on_deadline`.
+  static constexpr std::string_view deadlines_path = "state/deadlines";
 
   struct entry {
     std::string path;       ///< "state" or "{write,read,result,notification} NAME", with "/PART" for each level

@@ -42,7 +42,8 @@ struct machine_context {
   key_group group{}; ///< of this cluster; changes only with a restore from a backup
   /// The memory of this replica, to which a query may adapt its limits. 0 in a write, and if it is unknown.
   uint64_t memory_bytes = 0;
-  hash_key secret{}; ///< the cluster's key, or none; see `machine_traits::needs_secret`
+  hash_key secret{};      ///< the cluster's key, or none; see `machine_traits::needs_secret`
+  int64_t elapsed_ms = 0; ///< only for `begin_batch`: the log time since the previous batch
   /// \cond
   bool takes_packed = false; // see `Operations` in client.capnp
   /// \endcond

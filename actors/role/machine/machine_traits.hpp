@@ -193,6 +193,11 @@ struct machine_traits {
   /// For logs and reports, if gateways wrap the commands of their clients. The command is not validated. A wrapping command must
   /// have no `first_key`.
   unwrapped_command (*unwrap)(arguments command) = nullptr;
+  /// `begin_batch` may call `machine_context::pause`. It then runs after the `end_session` of that batch's expired sessions.
+  bool pauses_in_begin_batch = false;
+  /// If not 0, a serving cluster has a batch at least this often while `expiry` has a deadline. A much longer time between two
+  /// batches then shows an outage.
+  int64_t max_batch_interval_ms = 0;
 
   bool is_blocking() const { return may_block || storage; }
   /// Returns `versions`, or else the range from 1 to the highest `command_spec::since`.

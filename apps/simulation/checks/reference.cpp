@@ -60,7 +60,7 @@ reference::reference(std::unique_ptr<state_machine> machine, std::chrono::millis
 void reference::decide(const message<schema::Pvalue>& chosen) {
   auto slot = slot_out();
   auto batch = chosen->getValue();
-  log_time_ = std::max(log_time_, batch.getTime());
+  auto time_before = std::exchange(log_time_, std::max(log_time_, batch.getTime()));
   current_ = {slot, log_time_, 0, 0};
   if (!version_.is_set() && batch.getRules() >= hash_key::first_rules)
     machine_.use_hash_key(hash_key_ = hash_key::of(batch));
@@ -78,7 +78,8 @@ void reference::decide(const message<schema::Pvalue>& chosen) {
               .version = std::max<uint16_t>(1, version_.machine),
               .sink = this,
               .rules = std::max<uint16_t>(1, version_.rules),
-              .secret = hash_key_};
+              .secret = hash_key_,
+              .elapsed_ms = log_time_ - time_before};
   machine_->begin_batch(context_);
   machine_.fit_into(batch.getMemoryBytes());
   evaluate_open_reads();

@@ -11,7 +11,7 @@ std::span<const scenario> all_scenarios() {
           cut_scenarios(),         queue_scenarios(),        script_scenarios(),     overload_scenarios(), rare_scenarios(),
           bootstrap_scenarios(),   replacement_scenarios(),  damage_scenarios(),     restart_scenarios(),  storage_scenarios(),
           lag_scenarios(),         interruption_scenarios(), preference_scenarios(), relay_scenarios(),    ordering_scenarios(),
-          disk_outage_scenarios(), late_command_scenarios(), outsider_scenarios(),   batching_scenarios()})
+          disk_outage_scenarios(), late_command_scenarios(), outsider_scenarios(),   batching_scenarios(), deadline_scenarios()})
       found.insert(found.end(), part.begin(), part.end());
     return found;
   }();

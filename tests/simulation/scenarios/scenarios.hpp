@@ -12,6 +12,7 @@ std::span<const scenario> all_scenarios();
 std::span<const scenario> batching_scenarios();
 std::span<const scenario> cut_scenarios();
 std::span<const scenario> damage_scenarios();
+std::span<const scenario> deadline_scenarios();
 std::span<const scenario> disk_outage_scenarios();
 std::span<const scenario> expiry_scenarios();
 std::span<const scenario> failover_scenarios();
