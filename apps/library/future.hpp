@@ -1,6 +1,7 @@
 // The result of a call, which arrives later.
 #pragma once
 
+#include "synod/apps/library/awaitable.hpp"
 #include "synod/apps/library/result_encoding.hpp"
 
 #include <atomic>
@@ -158,6 +159,15 @@ public:
         else
           on_result(std::move(*result));
       });
+  }
+
+  /// Returns an operand for `co_await`, which returns or throws like `get`. When the future is ready, `post(resume)` is called in
+  /// the loop's thread, and must pass the function `resume` to the coroutine's executor. A future that is ready already does not
+  /// suspend. You may destroy the waiting coroutine in its executor: the call then continues, and `post` is not used afterwards.
+  /// Provisional: this may change in a minor release.
+  template <class Post>
+  awaitable<future, Post> on(Post post) const {
+    return {*this, std::move(post)};
   }
 
 private:

@@ -11,6 +11,7 @@
 
 #include "synod/actors/role/machine/snapshot_source.hpp"
 #include "synod/apps/library/embedding/connect.hpp"
+#include "synod/apps/library/embedding/formats.hpp"
 #include "synod/apps/library/embedding/local_cluster.hpp"
 #include "synod/apps/library/embedding/local_groups.hpp"
 #include "synod/apps/library/embedding/node.hpp"

@@ -16,7 +16,10 @@
 #include "synod/apps/library/restore/surviving_databases.hpp"
 #include "synod/apps/library/start_errors.hpp"
 
+#include <spdlog/fmt/ranges.h>
+
 #include <iostream>
+#include <ranges>
 
 namespace synod {
 
@@ -59,6 +62,15 @@ node_options node_options::parse(int argc, char** argv) {
   if (!given.log_level.empty() || given.log_json)
     options.logger = make_logger(given.node, given.log_level.empty() ? "info" : given.log_level, given.log_json);
   return options;
+}
+
+std::string to_string(const node_status& status) {
+  auto members = status.members | std::views::transform(&node_status::member::name);
+  auto codes = status.problems | std::views::transform(&node_status::problem::code);
+  return fmt::format("{}, leader {}, slot {}, members {}, problems: {}{}",
+                     status.is_ready_for_writes ? "ready" : "not ready (" + status.why_not_ready + ")",
+                     status.leader.value_or("none"), status.slot, fmt::join(members, " "), fmt::join(codes, " "),
+                     codes.empty() ? "none" : "");
 }
 
 node_status basic_member::status() const {
@@ -111,7 +123,27 @@ basic_node::basic_node(const std::shared_ptr<process>& host, const node_options&
 }
 
 basic_node::~basic_node() {
-  process_->stop_at_end();
+  if (is_owner_)
+    process_->stop_at_end();
+}
+
+std::shared_ptr<call_state> basic_node::start_operation(std::function<void(const basic_node&)> operation) const {
+  auto state = std::make_shared<call_state>();
+  auto run = [state, shared = static_cast<const basic_member&>(*this), file = secret_file_, operation = std::move(operation)] {
+    std::exception_ptr failure;
+    try {
+      operation(basic_node{shared, file});
+    } catch (...) {
+      failure = std::current_exception();
+    }
+    failure ? state->fail(failure) : state->succeed({});
+  };
+  try {
+    process_->run_in_background(std::move(run));
+  } catch (const not_performed&) {
+    state->fail(std::current_exception());
+  }
+  return state;
 }
 
 void basic_node::wait() const {

@@ -100,6 +100,9 @@ struct node_status {
   cluster_version newest_version{}; ///< that this node supports; `raise_version` needs it on all replicas
 };
 
+/// Returns one line, such as "ready, leader b, slot 7, members a b c, problems: none".
+std::string to_string(const node_status& status);
+
 /// The functions that a `node` and the members of a `local_cluster` have in common. Any thread may call them. Those that wait
 /// throw `std::logic_error` in the loop's thread, and `stopped` if the node has stopped.
 class basic_member {
@@ -210,8 +213,35 @@ public:
   /// the list is empty or malformed, or if the node has started without that option.
   void set_secrets(const std::vector<std::string>& secrets) const;
 
+  /// Returns at once, and calls `operation(node, arguments...)` in a thread of the node. The future has its result or its
+  /// exception, and its callback runs in that thread. `stop` ends the operations of this class, and waits for the thread. With 16
+  /// operations in flight, a further one fails with `not_performed`. Provisional: this may change in a minor release.
+  ///
+  ///     co_await node.async(&synod::basic_node::backup, "today.backup").on(post);
+  template <class Operation, class... Arguments>
+  auto async(Operation operation, Arguments... arguments) const {
+    using result = std::invoke_result_t<Operation&, const basic_node&, Arguments&...>;
+    auto outcome = std::make_shared<std::optional<std::conditional_t<std::is_void_v<result>, bool, result>>>();
+    auto state = start_operation([=](const basic_node& own) mutable {
+      if constexpr (std::is_void_v<result>)
+        std::invoke(operation, own, arguments...);
+      else
+        outcome->emplace(std::invoke(operation, own, arguments...));
+    });
+    return future<result>{std::move(state), [outcome](const reply_value&) -> result {
+                            if constexpr (!std::is_void_v<result>)
+                              return outcome->value();
+                          }};
+  }
+
 private:
+  /// Makes a handle that does not stop the node.
+  basic_node(const basic_member& shared, std::filesystem::path secret_file)
+    : basic_member{shared}, secret_file_{std::move(secret_file)}, is_owner_{false} {}
+  std::shared_ptr<call_state> start_operation(std::function<void(const basic_node&)> operation) const;
+
   std::filesystem::path secret_file_;
+  bool is_owner_ = true;
 };
 
 /// A node of a cluster, in the caller's process. The constructor needs no other node, so one thread can start several. Calls wait

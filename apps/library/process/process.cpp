@@ -22,6 +22,8 @@ namespace synod {
 
 namespace {
 
+thread_local bool is_background_thread = false;
+
 uint64_t max_open_files() {
   rlimit limit{};
   return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
@@ -270,6 +272,28 @@ void process::with_system(const char* caller, const std::function<void(caf::acto
   run_in_own_thread([&] { use(*system_); });
 }
 
+void process::run_in_background(std::function<void()> work) try {
+  std::lock_guard guard{state_mutex_};
+  if (is_stopping_)
+    throw stopped{"the node has stopped"};
+  if (background_threads_ >= max_background_threads)
+    throw not_performed{fmt::format("the node is at its limit: {} operations are in flight", max_background_threads)};
+  std::thread{[self = shared_from_this(), work = std::move(work)]() mutable {
+    is_background_thread = true;
+    try {
+      std::exchange(work, nullptr)();
+    } catch (...) {
+      self->log_of("synod")->error("the callback of an operation has thrown: {}", text_of(std::current_exception()));
+    }
+    std::lock_guard ending{self->state_mutex_};
+    --self->background_threads_;
+    self->ended_.notify_all();
+  }}.detach();
+  ++background_threads_;
+} catch (const std::system_error& why) {
+  throw not_performed{std::string{"the operation has no thread: "} + why.what()};
+}
+
 std::optional<endpoint> process::clients_at(const std::string& node, const std::string& key) const {
   std::lock_guard guard{nodes_mutex_};
   for (auto& hosted : nodes_)
@@ -441,6 +465,8 @@ void process::stop() {
   }
   note_end();
   stop_singletons(no_timeout);
+  std::unique_lock guard{state_mutex_}; // A callback may stop the node.
+  ended_.wait(guard, [this] { return background_threads_ == 0 || is_background_thread; });
 }
 
 void process::stop_at_end() noexcept {

@@ -66,6 +66,10 @@ public:
   caf::strong_actor_ptr actor_of(const std::string& node) const;
   /// Calls `use` in a thread of its own, and delays `stop` meanwhile. Throws `stopped` if the process has stopped.
   void with_system(const char* caller, const std::function<void(caf::actor_system&)>& use);
+  /// Calls `work` in a new thread, for which `stop` waits. Logs its exception. Throws `not_performed` if the process has stopped,
+  /// or has `max_background_threads`. Also safe in a loop.
+  void run_in_background(std::function<void()> work);
+  static constexpr size_t max_background_threads = 16;
   /// Returns whether `stop` waits for the callers of `with_system`.
   bool is_stopping() const { return is_stopping_; }
   /// Stops a node as a crash would, or starts it again. Requires that all nodes are in this process.
@@ -125,10 +129,11 @@ private:
   std::once_flag wait_end_;
   std::thread starter_; // waits for `found_`
 
-  std::mutex state_mutex_;                                    // for the next seven members; its holder never waits
+  std::mutex state_mutex_;                                    // for the next eight members; its holder never waits
   std::map<std::string, std::shared_ptr<call_queue>> queues_; // by node
   std::vector<caf::weak_actor_ptr> spawned_;                  // roles and node actors
   std::vector<std::string> secrets_ = config_->secrets;
+  size_t background_threads_ = 0;
   bool has_failed_ = false;
   bool has_ended_ = false;
   std::optional<std::string> failure_; // set after `on_fatal` has returned

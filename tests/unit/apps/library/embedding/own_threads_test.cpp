@@ -1,4 +1,5 @@
-// A program that has its own actor system or coroutines. config/manual/reference/library.md prints `cashier` and `awaitable`.
+// A program that has its own actor system or coroutines. config/manual/reference/library.md prints `cashier`, and the body of
+// `await_total`.
 #include "apps/library/embedding/embedded_fixture.hpp"
 
 #include "synod/actors/role/hosting/error_handlers.hpp"
@@ -21,19 +22,6 @@ caf::behavior cashier(caf::event_based_actor* self, synod::typed_client<counter>
   }};
 }
 
-template <class Result>
-struct awaitable {
-  synod::future<Result> call;
-  std::function<void(std::coroutine_handle<>)> post; // resumes the coroutine in one of your threads
-
-  bool await_ready() const { return call.is_ready(); }
-  void await_suspend(std::coroutine_handle<> waiting) const {
-    auto copy = call; // The coroutine may resume, and destroy this object, before `then` returns.
-    copy.then([post = post, waiting](auto&) { post(waiting); });
-  }
-  Result await_resume() const { return call.get(); }
-};
-
 struct detached_coroutine {
   struct promise_type {
     detached_coroutine get_return_object() { return {}; }
@@ -44,8 +32,14 @@ struct detached_coroutine {
   };
 };
 
-detached_coroutine await_total(awaitable<int64_t> added, int64_t& total) {
-  total = co_await added;
+struct one_shot_executor {
+  void post(std::function<void()> work) { posted.set_value(std::move(work)); }
+  std::promise<std::function<void()>> posted;
+};
+
+detached_coroutine await_total(typed_client<counter> client, one_shot_executor& my_executor, int64_t& total) {
+  auto post = [&](auto resume) { my_executor.post(resume); };
+  total = co_await client.call(add{5}).on(post);
 }
 
 bool runs_in_loop() {
@@ -125,11 +119,11 @@ TEST_CASE("a coroutine awaits a call") {
   local_cluster cluster{counting, 3};
   cluster.stop(1); // Without a majority, the coroutine must suspend.
   cluster.stop(2);
-  std::promise<std::coroutine_handle<>> posted;
+  one_shot_executor executor;
   int64_t total = 0;
-  await_total({cluster[0].client().call(add{5}), [&](auto waiting) { posted.set_value(waiting); }}, total);
+  await_total(cluster[0].client(), executor, total);
   cluster.start(1);
-  awaited(posted).resume();
+  awaited(executor.posted)();
   CHECK(total == 5);
 }
 
