@@ -13,7 +13,8 @@ import time
 
 import pytest
 
-from cluster import BIN, Load, free_ports, wait_until
+from authority import Authority
+from cluster import BIN, Load, free_ports, wait_until, write_private
 
 FOREVER = "?max-age-ms=1000000"
 SECRET = 'a secret with "quotes"'
@@ -22,6 +23,7 @@ SECRET = 'a secret with "quotes"'
 class Servers:
     def __init__(self, directory):
         self.directory, self.processes, self.secrets = directory, {}, SECRET
+        self.authority = None
         self.ports = {name: dict(zip(("address", "port", "admin"), free_ports(3))) for name in "abc"}
 
     def address(self, name):
@@ -33,7 +35,15 @@ class Servers:
             *("--name=" + name, "--address=" + self.address(name), "--data-dir=%s/%s" % (self.directory, name)),
             *("--port=%d" % self.ports[name]["port"], "--admin-port=%d" % self.ports[name]["admin"]),
             *(member if member[0] == "-" else "--member=%s=%s" % (member, self.address(member)) for member in members),
+            *(self.certify(name) if self.authority else ()),
         ]
+
+    def certify(self, name):
+        stem = "%s/%s." % (self.directory, name)
+        files = dict(zip(("certificate", "key", "authorities"), (*self.authority.issue(name), self.authority.text)))
+        for option, text in files.items():
+            write_private(stem + option, text)
+        return ["--%s=%s" % (option, stem + option) for option in files]
 
     def seed(self, name):
         return "--seed=localhost:%d" % self.ports[name]["address"]
@@ -199,7 +209,7 @@ def test_a_cluster_survives_a_lost_majority_a_killed_restore_and_an_old_node(ser
     servers.write("a", keys)
     servers.operate("a", "POST", "/compare-states")
     status, output = servers.restore("b", "--restore=%s/a" % servers.directory, "--past-gaps")
-    assert status == 2 and "node_options::data_directory" in output, output
+    assert status == 1 and "node_options::data_directory" in output, output
     for name in "abc":
         servers.kill(name)
     shutil.rmtree(servers.directory + "/b")
@@ -260,6 +270,27 @@ def test_a_cluster_returns_from_a_backup_and_changes_its_secret_while_it_runs(se
     servers.start("c")
     wait_until(lambda: servers.operate("c", "GET", "/problems") == "", "the cluster has no problem", 90)
     assert servers.missing("c", keys) == []
+
+
+@pytest.mark.long
+def test_with_certificates_a_session_outlasts_an_outage_and_then_ends_with_its_routes(scratch):
+    servers = Servers(scratch)
+    servers.secrets, servers.authority = "", Authority(scratch + "/authority")
+    servers.start("a")
+    servers.operate("a", "POST", "/bootstrap")
+    servers.grow()
+    assert servers.route("b", "PUT", "shop?session=s", "to shop")[:2] == (409, "the session is not open\n")
+    assert servers.ask("b", "port", "PUT", "/sessions/s?ttl-ms=8000")[0] == 200
+    assert servers.route("b", "PUT", "shop?session=s", "to shop")[0] == 200
+    servers.write("b", ["stays"])
+    for name in "abc":
+        servers.kill(name)
+    time.sleep(9)
+    for name in "abc":
+        servers.start(name)
+    wait_until(lambda: servers.route("c", "PUT", "later", "to later")[0] == 200, "the cluster serves", 90)
+    assert servers.missing("c", ["shop"]) == []
+    wait_until(lambda: servers.missing("a", ["shop", "stays", "later"]) == ["shop"], "the session ends", 90)
 
 
 def test_bad_input_gets_an_error_and_changes_nothing(servers):

@@ -19,6 +19,12 @@ endforeach()
 synod_unoptimized(example_jobs counter global-nodes scheduler scheduler-sim submit)
 synod_link_first(scheduler-sim ${simulator_libraries})
 
+add_executable(coroutines ${PROJECT_SOURCE_DIR}/apps/examples/coroutines/main.cpp)
+target_link_libraries(coroutines PRIVATE synod)
+synod_unoptimized(coroutines)
+add_test(NAME coroutines COMMAND coroutines)
+set_tests_properties(coroutines PROPERTIES PASS_REGULAR_EXPRESSION "^seat 1\nseat 2\nall 2 seats are sold\n$")
+
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(httplib IMPORTED_TARGET cpp-httplib)
 if(httplib_FOUND)

@@ -21,10 +21,13 @@ using node = synod::node<routes::table>;
 constexpr size_t data_threads = 64, admin_threads = 8;
 constexpr auto call_timeout = 5s;
 
-constexpr auto* endpoints = R"(The variable CLUSTER_SECRET has the secrets, one in each line. Nodes on the loopback need none.
+constexpr auto* endpoints =
+  R"(The variable CLUSTER_SECRET has the secrets, one in each line. Nodes on the loopback, or with --certificate, need none.
 
 At --port:
   PUT /routes/KEY, DELETE /routes/KEY    the header Position names a state with this write
+  PUT /sessions/NAME?ttl-ms=N            opens or renews a session
+  PUT /routes/KEY?session=NAME           the route ends with that session
   GET /routes/KEY                        has every acknowledged write; needs a majority
   GET /routes/KEY?max-age-ms=N           needs no other node; the header Age-Ms has the age
   GET /routes/KEY?after=POSITION         the same, but waits until this node has that state
@@ -45,6 +48,7 @@ struct flags {
   std::vector<std::pair<std::string, std::string>> members;
   std::vector<std::string> seeds;
   std::vector<std::filesystem::path> restored;
+  synod::node_certificates tls;
   bool past_gaps = false;
   uint16_t port = 0, admin_port = 0;
 };
@@ -56,6 +60,10 @@ flags parse(int argc, char** argv) {
   program.add_option("--address", given.address, "HOST:PORT, at which other nodes reach this one")->required();
   program.add_option("--member", given.members, "NAME=HOST:PORT of another first member")->delimiter('=');
   program.add_option("--seed", given.seeds, "HOST:PORT of any member; an empty node needs this or --member to find its cluster");
+  auto* certificate = program.add_option("--certificate", given.tls.certificate, "Names this node, for its links to the others");
+  certificate->needs(program.add_option("--key", given.tls.key, "The key of that certificate")->needs(certificate));
+  certificate->needs(
+    program.add_option("--authorities", given.tls.authorities, "Have signed those of all nodes")->needs(certificate));
   auto* restore =
     program.add_option("--restore", given.restored, "Only creates --data-dir, from a backup or surviving directories");
   program.add_flag("--past-gaps", given.past_gaps, "Restores although acknowledged writes are missing")->needs(restore);
@@ -86,6 +94,8 @@ synod::node_options options_of(const flags& given) {
     cluster.nodes.push_back({name, address});
   if (auto* secret = std::getenv("CLUSTER_SECRET"))
     cluster.secrets = lines_of(secret);
+  if (!given.tls.certificate.empty())
+    cluster.node_tls = given.tls;
   synod::node_options options;
   options.name = given.name;
   options.data_directory = given.data_directory;
@@ -131,12 +141,23 @@ auto wait_for(counters& counted, const auto& call) {
   return call().get();
 }
 
+uint32_t milliseconds_in(const Request& request, const std::string& parameter) {
+  auto text = request.get_param_value(parameter);
+  uint32_t count = 0;
+  if (auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), count); problem != std::errc{} || *end)
+    throw std::invalid_argument{parameter + ": expected a number of milliseconds"};
+  return count;
+}
+
+void report(routes::refusal why, Response& response) {
+  constexpr const char* texts[] = {"the target is too long\n", "the table is full\n", "the session is not open\n"};
+  response.status = 409;
+  response.set_content(texts[std::to_underlying(why)], "text/plain");
+}
+
 std::optional<std::string> read_locally(const node& own, const Request& request, Response& response) {
-  auto text = request.get_param_value("max-age-ms");
-  uint32_t max_age_ms = 0;
-  if (auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), max_age_ms); problem != std::errc{} || *end)
-    throw std::invalid_argument{"max-age-ms: expected a number of milliseconds"};
-  auto result = own.read_local(routes::find{request.matches[1]}, std::chrono::milliseconds{max_age_ms}).get();
+  auto result =
+    own.read_local(routes::find{request.matches[1]}, std::chrono::milliseconds{milliseconds_in(request, "max-age-ms")}).get();
   response.set_header("Age-Ms", std::to_string(result.age.count()));
   return result.value;
 }
@@ -154,9 +175,15 @@ void serve_clients(routes::http_port& port, const node& own, counters& counted) 
   auto write = [&](const auto& command, Response& response) {
     auto written = wait_for(counted, [&] { return own.client().write_with_position(command, call_timeout); });
     response.set_header("Position", to_string(written.position));
+    if (!written.value)
+      report(written.value.error(), response);
   };
-  port.Put(route,
-           [=](const Request& request, Response& response) { write(routes::put{request.matches[1], request.body}, response); });
+  port.Put(route, [=](const Request& request, Response& response) {
+    write(routes::put{request.matches[1], request.body, request.get_param_value("session")}, response);
+  });
+  port.Put("/sessions/([^/]{1,256})", [=](const Request& request, Response& response) {
+    write(routes::keep_alive{request.matches[1], milliseconds_in(request, "ttl-ms")}, response);
+  });
   port.Delete(route, [=](const Request& request, Response& response) { write(routes::erase{request.matches[1]}, response); });
   port.Get(route, [&](const Request& request, Response& response) {
     auto read = [&] { return own.client().call(routes::find{request.matches[1]}, call_timeout); };
