@@ -9,10 +9,13 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import textwrap
+import tomllib
 
 import pytest
 
-from cluster import BIN, CONFIG, Cluster
+from authority import TABLE, CertifiedCluster
+from cluster import BIN, CONFIG, Cluster, wait_until
 from isolation import own_network
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -25,6 +28,7 @@ RUNBOOK, MEMBERS, BACKUP, SECURITY, LEASES, UPGRADES, MONITORING = [
     "config/manual/operators/%s.md" % task
     for task in ("runbook", "members", "backup", "security", "leases", "upgrades", "monitoring")
 ]
+NODE_CERTIFICATES = "config/manual/operators/node-certificates.md"
 GUARANTEES = "config/manual/reference/guarantees.md"
 KUBERNETES = "config/manual/operators/kubernetes.md"
 CONTAINERS = "config/manual/operators/containers.md"
@@ -116,6 +120,7 @@ RESTORE_COPIES = commands(RUNBOOK, "Older copies of several nodes")
 UNDO_FLUSH = commands(RUNBOOK, "Undoing a flush")
 CHANGE_MEMBERS = commands(MEMBERS, "Add, replace or remove a member")
 SECURE = commands(SECURITY, *SECURITY_TITLES)
+CERTIFY, ASK_WITH_CERTIFICATE, REVOKE = commands(NODE_CERTIFICATES, "A test authority", "Revoking")
 SIMULATE = commands("tests/README.md", "The simulator", "Scenarios")
 VIEW = commands("config/manual/start/web-ui.md", "A simulated cluster")
 EXPORT = commands("config/manual/start/web-ui.md", "Exporting a run")
@@ -287,6 +292,20 @@ def test_the_commands_for_tls_and_users_work(directory):
         assert output.startswith("app\n"), "clients with TLS and a password: %s" % output
 
 
+def test_the_commands_for_certificates_between_nodes_work(serving):
+    assert tomllib.loads(*blocks(NODE_CERTIFICATES, "A test authority", language="toml")) == tomllib.loads(TABLE)
+    cluster = CertifiedCluster()
+    home = pathlib.Path(cluster.path("client"))
+    run(home, CERTIFY)
+    for name in "abc":
+        cluster.replace(name, [(home / (name + end)).read_text() for end in (".crt", ".key")], (home / "ca.crt").read_text())
+    serving(cluster)
+    assert "leader" in run(home, ASK_WITH_CERTIFICATE)
+    run(home, REVOKE)
+    cluster.reload("a", authorities=(home / "ca.crt").read_text())
+    wait_until(lambda: cluster.logged("a", "certificate revoked"), "a ends its link to c")
+
+
 @pytest.mark.long
 def test_the_simulator_commands_pass(scratch):
     output = run(scratch, *SIMULATE)
@@ -401,6 +420,6 @@ def test_the_database_in_the_readme_is_that_of_the_guide():
 def test_the_actor_and_the_coroutine_of_the_guide_are_those_of_a_unit_test():
     source = (ROOT / "tests/unit/apps/library/embedding/own_threads_test.cpp").read_text()
     assert [
-        block in source
+        block in source or textwrap.indent(block, "  ") in source
         for block in blocks("config/manual/reference/library.md", "Your own actors and coroutines", language="cpp")
     ] == [True, True]
