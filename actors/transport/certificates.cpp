@@ -195,10 +195,14 @@ std::optional<std::string> check_own_certificate(const tls_context& context, con
   if (found == X509_V_ERR_INVALID_PURPOSE)
     return node.empty() ? "it lacks the key usage clientAuth" : "it lacks the key usage serverAuth or clientAuth";
   if (found == X509_V_ERR_CERT_REVOKED)
-    return "it is revoked";
+    return std::string{own_is_revoked};
   if (found != X509_V_OK)
     return std::string{"the authorities do not accept it: "} + ::X509_verify_cert_error_string(found);
   return std::nullopt;
+}
+
+bool have_same_certificate(const tls_context& one, const tls_context& other) {
+  return ::X509_cmp(::SSL_CTX_get0_certificate(one.get()), ::SSL_CTX_get0_certificate(other.get())) == 0;
 }
 
 bool has_other_certificate(const tls_context& context, tls_stream& connection) {

@@ -45,9 +45,11 @@ caf::expected<std::chrono::sys_seconds> verify_peer(tls_stream& connection, cons
 /// name, as a DNS name or else as its common name. It must also list the usages for servers and clients; that of a client lacks
 /// the first. An empty `node` skips the name.
 int check_node_identity(x509_st* certificate, const std::string& node);
+inline constexpr std::string_view own_is_revoked = "it is revoked";
 /// Returns why nodes with the authorities of `context` would refuse its own certificate, apart from its dates, or `nullopt`.
 /// `node` is empty for a client.
 std::optional<std::string> check_own_certificate(const tls_context& context, const std::string& node);
+bool have_same_certificate(const tls_context& one, const tls_context& other);
 /// Returns whether `context` has another certificate than the one that this side of the connection has presented.
 bool has_other_certificate(const tls_context& context, tls_stream& connection);
 

@@ -34,7 +34,7 @@ public:
   std::optional<key> find(std::string_view id) const;
   /// Returns the ids of all keys, in the order of the file.
   std::vector<std::string> ids() const;
-  /// Replaces all keys. `secrets` must not be empty.
+  /// Replaces all keys. `secrets` may be empty only with certificates.
   void replace(const std::vector<std::string>& secrets);
 
   /// Returns null without certificates.

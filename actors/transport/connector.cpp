@@ -70,7 +70,7 @@ private:
     if (other_ && !remote_link::is_gone(other_) && to_string(where) == to_string(where_))
       return {};
     drop();
-    // A host name may stand for several nodes, and the resolver may always put a useless one first, such as this node.
+    // A host name may resolve to several nodes, and the resolver may always put a useless one first, such as this node.
     auto connected = connect_to(where, connect_limit, lookup_, options_.expected_node.empty() ? attempts_++ : 0);
     if (!connected)
       return caf::make_error(caf::sec::cannot_connect_to_node, text_of(connected.error()));

@@ -310,15 +310,22 @@ bool link_broker::on_frame(link& from, header& frame, std::string_view payload) 
 bool link_broker::on_handshake(link& from, header& frame, std::string_view payload) {
   if (from.node || from.connects != (frame.operation == message_type::server_handshake))
     return false;
+  if (!from.connects && !frame.has(header::select_connection_flag))
+    return true;
+  caf::node_id node;
+  if (bounded_reader{&loop_.unit(), payload}(node) || !node)
+    return false;
+  // The ids of processes are no secret. A link must not take the id of another certificate's holder, unless that is a client.
+  if (auto rival = link_to(node); rival && rival->certified_node() != from.certified_node()) {
+    if (rival->is_of_client())
+      rival->end("a node has the id of this client's process");
+    else if (from.is_of_client() || (from.certified_node() && rival->certified_node()))
+      return false;
+  }
   if (!from.connects) {
-    if (!frame.has(header::select_connection_flag))
-      return true;
-    caf::node_id node;
-    if (bounded_reader{&loop_.unit(), payload}(node) || !node || node == system().node())
+    if (node == system().node())
       return false;
     auto earlier = link_to(node);
-    if (earlier && from.certified_node() && earlier->certified_node() && earlier->certified_node() != from.certified_node())
-      return false; // The ids of processes are no secret.
     if (earlier && earlier->connects && earlier->is_new() && system().node() < node) {
       from.end({}); // Both processes connected at the same time. Keep the connection that the lower CAF node id opened.
       return true;
@@ -433,7 +440,11 @@ void link_broker::deliver(link& from, const header& frame, caf::strong_actor_ptr
     return is_offered ? refuse(sender, number) : void();
   if (from.is_of_client() && (number.is_response() || !stages.empty()))
     return;
-  if (!problem && !(content.empty() ? !from.is_of_client() : may_send(from.certified_node(), *content.cvals()))) {
+  // A certificate proves only the last hop of a routed message.
+  auto is_relayed_hello = from.certified_node() && frame.operation == message_type::routed_message && !content.empty()
+                          && content.match_element<message<schema::Hello>>(0);
+  if (!problem
+      && (is_relayed_hello || !(content.empty() ? !from.is_of_client() : may_send(from.certified_node(), *content.cvals())))) {
     log_lost("a message is dropped, because the certificate of its sender does not permit it");
     return refuse(sender, number);
   }

@@ -4,6 +4,7 @@
 
 #include <openssl/evp.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <sstream>
@@ -141,6 +142,11 @@ struct link_handshake::callbacks {
     auto error = !is_trusted                 ? ::X509_STORE_CTX_get_error(verification)
                  : connects || !node.empty() ? check_node_identity(::X509_STORE_CTX_get0_cert(verification), node)
                                              : X509_V_OK;
+    // OpenSSL has checked the authorities of the connecting side only for the usage of a client.
+    auto* chain = ::X509_STORE_CTX_get0_chain(verification);
+    for (int i = 1; error == X509_V_OK && !node.empty() && i < sk_X509_num(chain); ++i)
+      if (::X509_check_purpose(sk_X509_value(chain, i), X509_PURPOSE_SSL_SERVER, 1) <= 0)
+        error = X509_V_ERR_INVALID_PURPOSE;
     if (is_trusted && error == X509_V_OK)
       return 1;
     auto [alert, reported] = alert_of(error);

@@ -11,7 +11,7 @@ namespace synod {
 /// Returns whether a link may deliver the message. `certified_node` is that of its `peer_connection`.
 ///
 /// A node may send anything but the hello of another node, because Paxos trusts its members. A client may send only what
-/// `connect` and synod-ctl need. It therefore gets no handles of roles, and can neither vote nor propose.
+/// `connect` and synod-ctl need. A client can therefore neither vote nor propose.
 inline bool may_send(const std::optional<std::string>& certified_node, const caf::type_erased_tuple& content) {
   if (!certified_node)
     return true;

@@ -62,6 +62,10 @@ def restart(cluster, name):
     cluster.wait_for_service()
 
 
+def of_clients(cluster):
+    return Authority(cluster.dir + "/clients", cluster.authority, "clientAuth")
+
+
 BAD_CERTIFICATES = {
     "expired": (lambda cluster: cluster.authority.issue("c", days=1, days_ago=2), "has expired"),
     "early": (lambda cluster: cluster.authority.issue("c", days_ago=-2), "is not valid yet"),
@@ -70,6 +74,7 @@ BAD_CERTIFICATES = {
     "foreign": (lambda cluster: Authority(cluster.dir + "/foreign").issue("c"), "has an unknown authority"),
     "client": (lambda cluster: cluster.authority.issue("c", "clientAuth"), "lacks a key usage"),
     "only a server": (lambda cluster: cluster.authority.issue("c", "serverAuth"), "lacks a key usage"),
+    "authority of clients": (lambda cluster: of_clients(cluster).issue("c"), "lacks a key usage"),
     "no usages": (lambda cluster: cluster.authority.issue("c", ""), "lacks a key usage"),
 }
 
@@ -104,6 +109,14 @@ def test_a_revocation_ends_open_links_without_an_election(serving):
     assert ballots(cluster)["a"] == before
 
 
+def test_a_revoked_node_obeys_the_list_too(serving):
+    cluster = serving(CertifiedCluster())
+    cluster.authority.revocation_list("client")
+    cluster.reload("c", authorities=cluster.authority.text + cluster.authority.revocation_list("c"))
+    assert cluster.logged("c", "it is revoked; replace the file")
+    assert "whose certificate is revoked" in run_ctl(cluster, "--node=c", "status").stdout
+
+
 def test_an_expiry_is_announced_and_ends_open_links(serving):
     cluster = serving(CertifiedCluster(has_http=True))
     cluster.kill("c")
@@ -124,6 +137,8 @@ def test_a_bad_file_does_not_replace_a_good_one(serving):
         (cluster.authority.issue("a", "clientAuth"), "it lacks the key usage"),
         (cluster.authority.issue("a", days=1, days_ago=2), "expired"),
         (Authority(cluster.dir + "/foreign").issue("a"), "the authorities do not accept it"),
+        (cluster.authority.issue("a", curve="secp256k1"), "a trial link fails"),
+        (of_clients(cluster).issue("a"), "a trial link fails"),
     ):
         cluster.reload("a", pair, expected="node-tls was not reloaded")
         assert cause in cluster.problems()["reload-failed"]

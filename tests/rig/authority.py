@@ -13,22 +13,35 @@ TABLE = '[node-tls]\ncertificate = "node.crt"\nkey = "node.key"\nauthorities = "
 class Authority:
     """Keeps its files in a new directory. With a `parent`, it is an intermediate one."""
 
-    def __init__(self, directory, parent=None):
+    def __init__(self, directory, parent=None, usages=None):
         self.directory = pathlib.Path(directory)
         self.directory.mkdir()
         self.signer = "-CA", self.directory / "ca.crt", "-CAkey", self.directory / "ca.key"
         files = "-keyout", self.directory / "ca.key", "-out", self.directory / "ca.crt"
-        subject = "-subj", "/CN=" + self.directory.name
+        subject = "-subj", "/CN=" + self.directory.name, *(("-addext", "extendedKeyUsage=" + usages) if usages else ())
         openssl(*NEW_KEY, "-days", "400", *subject, *files, *(parent.signer if parent else ()), days_ago=100)
         self.text = (self.directory / "ca.crt").read_text()
         self.chain = self.text if parent else ""
 
-    def issue(self, name, usages=NODE_USAGES, days=60, days_ago=0):
+    def issue(self, name, usages=NODE_USAGES, days=60, days_ago=0, curve="P-256"):
         """Returns the certificate's chain and the key."""
         certificate, key = self.directory / (name + ".crt"), self.directory / (name + ".key")
-        extensions = ["basicConstraints=CA:FALSE", "subjectAltName=DNS:" + name] + (["extendedKeyUsage=" + usages] if usages else [])
+        extensions = ["basicConstraints=CA:FALSE", "subjectAltName=DNS:" + name] + (
+            ["extendedKeyUsage=" + usages] if usages else []
+        )
         options = [word for extension in extensions for word in ("-addext", extension)]
-        options += ["-days", str(days), "-subj", "/CN=" + name, "-keyout", key, "-out", certificate]
+        options += [
+            "-pkeyopt",
+            "ec_paramgen_curve:" + curve,
+            "-days",
+            str(days),
+            "-subj",
+            "/CN=" + name,
+            "-keyout",
+            key,
+            "-out",
+            certificate,
+        ]
         openssl(*NEW_KEY, *self.signer, *options, days_ago=days_ago)
         return certificate.read_text() + self.chain, key.read_text()
 

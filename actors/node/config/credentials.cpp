@@ -90,6 +90,21 @@ caf::expected<std::pair<tls_context, std::string>> load_tls_files(const tls_file
   return std::pair{std::move(*context), id};
 }
 
+/// Returns why a link between two holders of this certificate fails, for example because of its key's type or its size.
+std::optional<std::string> try_handshake(const tls_context& context, const cluster& config, const std::string& node) {
+  auto keys = std::make_shared<cluster_keys>(config);
+  keys->replace({});
+  keys->replace_certificates(context);
+  link_handshake connecting{tls_side::connects, {keys, node, "one", node}}, accepting{tls_side::accepts, {keys, node, "other"}};
+  for (int flight = 0; flight < 2; ++flight) {
+    accepting.receive(connecting.take_output());
+    connecting.receive(accepting.take_output());
+  }
+  if (connecting.is_complete() && accepting.is_complete())
+    return std::nullopt;
+  return "a trial link fails: it needs a key that suits TLS 1.3, a chain below 12 KiB, and authorities that permit both usages";
+}
+
 } // namespace
 
 caf::error use_own_certificate(cluster& config, const std::filesystem::path& certificate, const std::filesystem::path& key,
@@ -276,13 +291,20 @@ caf::expected<std::string> credentials::load_node_tls() {
   if (!loaded)
     return loaded.error();
   auto& [context, id] = *loaded;
-  std::string unusable;
-  for (auto& node : nodes_.empty() ? std::vector<std::string>(1) : nodes_)
-    if (auto why = check_own_certificate(context, node))
-      unusable = files.certificate.string() + ": " + *why;
-  if (!unusable.empty() && for_nodes_.context && unusable_.empty())
-    return invalid_input(unusable);
   link_handshake::prepare(context);
+  auto has_valid_dates = !check_dates(files, validity_of_chain(context), validity_of_authorities(context), {});
+  std::optional<std::string> flaw;
+  for (auto& node : nodes_.empty() ? std::vector<std::string>(1) : nodes_) {
+    if (!flaw)
+      flaw = check_own_certificate(context, node);
+    if (!flaw && has_valid_dates && !node.empty())
+      flaw = try_handshake(context, *config_, node);
+  }
+  auto unusable = flaw ? files.certificate.string() + ": " + *flaw : "";
+  // A list that revokes the present certificate may also revoke others.
+  if (flaw && for_nodes_.context && unusable_.empty()
+      && !(flaw == own_is_revoked && have_same_certificate(context, for_nodes_.context)))
+    return invalid_input(unusable);
   if (auto problem = adopt(for_nodes_, context))
     return problem;
   keys_->replace_certificates(context);

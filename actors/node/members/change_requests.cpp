@@ -28,9 +28,10 @@ std::optional<std::string> invalid_address(const change_context& node, const con
       continue;
     if (is_any_address(entry.host))
       return fmt::format("expected an address at which other nodes can reach node {}, found {}", entry.name, entry.host);
-    if (node.config.secrets.empty() && !is_loopback(entry.host))
-      return fmt::format("others can reach {}:{}, and the cluster has no secret: expected a loopback address, or a secret-file",
-                         entry.host, entry.port);
+    if (node.config.secrets.empty() && !node.config.node_tls && !is_loopback(entry.host))
+      return fmt::format(
+        "others can reach {}:{}, and the cluster has no secret: expected a loopback address, a secret or [node-tls]", entry.host,
+        entry.port);
     for (auto& other : next.nodes())
       if (other.id != entry.id && has_same_address(other, entry))
         return fmt::format("the address {1}:{2} belongs to node {0}; if that node is lost, remove node {0} first", other.name,

@@ -20,9 +20,11 @@ using namespace caf::io::basp;
 
 /// A process with one link. The test reads and writes raw bytes at the other end.
 struct bare_peer {
-  explicit bare_peer(socket_pair sockets = local_sockets()) : socket{sockets.second} {
+  explicit bare_peer(socket_pair sockets = local_sockets(), std::optional<std::string> certified_node = {})
+    : socket{sockets.second} {
     ::fcntl(socket, F_SETFL, ::fcntl(socket, F_GETFL) & ~O_NONBLOCK);
-    remote_link::connect(process.system, {sockets.first}, [x = connected](auto& other) { x->set_value(other); });
+    remote_link::connect(process.system, {.socket = sockets.first, .certified_node = std::move(certified_node)},
+                         [x = connected](auto& other) { x->set_value(other); });
   }
   ~bare_peer() {
     ::shutdown(socket, SHUT_RDWR);
@@ -134,6 +136,48 @@ TEST_CASE("connecting fails if the peer closes, publishes no actor or stays sile
   CHECK(publishes_nothing.connected->get_future().get() == nullptr);
   bare_peer waits;
   CHECK(waits.connected->get_future().wait_for(10s) == std::future_status::ready);
+}
+
+TEST_CASE("a certificate permits no hello that its holder has relayed") {
+  bare_peer subject{local_sockets(), "b"};
+  subject.accept();
+  caf::scoped_actor self{subject.process.system};
+  subject.process.system.registry().put(self->id(), caf::actor_cast<caf::strong_actor_ptr>(self));
+  auto hello = [](const char* refusal) {
+    builder<schema::Hello> built;
+    built->setNode("b");
+    built->setRefusal(refusal);
+    return caf::make_message(built.finish());
+  };
+  const std::vector<caf::strong_actor_ptr> no_stages;
+  subject.add({message_type::routed_message, 0, 0, 0, 7, self->id()},
+              caf::make_node_id(2, caf::node_id::default_data::host_id_type{{2}}), subject.process.system.node(), no_stages,
+              hello("relayed"));
+  subject.add(message_from(5, self->id()), no_stages, hello("direct"));
+  subject.send();
+  self->receive([](const message<schema::Hello>& first) { CHECK(std::string{first->getRefusal().cStr()} == "direct"); });
+}
+
+TEST_CASE("a client's link never keeps the id of a node's process") {
+  for (auto is_client_first : {true, false}) {
+    bare_peer subject{local_sockets(), is_client_first ? "" : "b"};
+    auto published = subject.accept();
+    caf::scoped_actor self{subject.process.system};
+    self->monitor(published);
+    auto [accepted, later] = local_sockets();
+    remote_link::accept(subject.process.system, {.socket = accepted, .certified_node = is_client_first ? "b" : ""}, nullptr);
+    subject.add({message_type::client_handshake, header::select_connection_flag, 0, 0, 0, 0}, subject.node);
+    REQUIRE(::send(later, subject.bytes.data(), subject.bytes.size(), MSG_NOSIGNAL) > 0);
+    if (is_client_first) {
+      CHECK(reason_of_end(self).contains("a node has the id"));
+    } else {
+      ::fcntl(later, F_SETFL, 0);
+      for (char ignored[256]; ::recv(later, ignored, sizeof ignored, 0) > 0;) {
+      }
+      CHECK(self->mailbox().empty());
+    }
+    ::close(later);
+  }
 }
 
 TEST_CASE("when two processes connect at the same time, the connection of the one with the lower id stays") {

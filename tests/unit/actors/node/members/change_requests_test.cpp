@@ -129,6 +129,8 @@ TEST_CASE_FIXTURE(fixture, "a new address must be unused, and without a secret a
   CHECK(refusal_at("127.0.0.2").empty());
   CHECK(refusal_at("127.0.0.1").ends_with("remove node b first"));
   CHECK(refusal_at("10.0.0.1").starts_with("others can reach"));
+  file.node_tls.emplace();
+  CHECK(refusal_at("10.0.0.1").empty());
   CHECK(refusal_at("0.0.0.0").starts_with("expected an address"));
 }
 
