@@ -77,12 +77,14 @@ public:
     paced_until_ = 0; // The times of undecided batches may be wrong.
   }
 
-  /// Returns the stamp of the next batch, or `nullopt` until a leader's heartbeat has brought cluster time.
-  std::optional<stamp> next(size_t batches_in_flight, bool snapshot_is_near, time_point now) {
+  /// Returns the stamp of the next batch, or `nullopt` until a leader's heartbeat has brought cluster time. A state machine
+  /// that notes outages gets no batches for its deadlines while the cluster `refuses_writes`, so it sees that time as an outage.
+  std::optional<stamp> next(size_t batches_in_flight, bool snapshot_is_near, time_point now, bool refuses_writes = false) {
     auto time = clock_.read(now);
     if (!time)
       return std::nullopt;
-    auto deadline = batches_in_flight == 0 ? next_deadline() : std::nullopt;
+    auto is_outage = refuses_writes && state_.machine.traits().max_batch_interval_ms > 0;
+    auto deadline = batches_in_flight == 0 && !is_outage ? next_deadline() : std::nullopt;
     auto memory_bytes = memory_.for_batch(state_.members);
     auto is_requested =
       raise_.is_set() || requested_engine_.number != 0 || (memory_bytes != 0 && memory_bytes != proposed_memory_bytes_);

@@ -248,7 +248,8 @@ void replica::send_requests() {
 /// Moves a batch from `requests` to `proposals`, and increments slot_in. Returns the proposal, or null if none is due.
 message<schema::Pvalue> replica::next_proposal(time_point now) {
   requests_.hold_writes(snapshots_.update_hold(proposer_.in_flight() > 0, now) || stamps_.awaits_engine());
-  auto stamp = stamps_.next(proposer_.in_flight(), can_compare_next_snapshot(), now);
+  auto stamp = stamps_.next(proposer_.in_flight(), can_compare_next_snapshot(), now,
+                            leader_.refuses_writes(now) || request_service_.awaits_acceptor());
   if (!stamp)
     return {};
   auto proposal = proposer_.propose(view_for_proposer(*stamp, now), stamp->needs_batch);

@@ -42,7 +42,11 @@ void layout_builder::add_deadlines(uint16_t since) {
 
 void layout_builder::add_command(const std::string& name, bool is_read, const type_facts& command, const type_facts* result) {
   add_root((is_read ? "read " : "write ") + without_separators(name), &command, std::nullopt);
+  auto root = built_.entries.size();
   add_root("result " + without_separators(name), result, built_.version + 1);
+  // Only as a whole result does an expected differ from a variant.
+  if (auto& entry = built_.entries[root]; entry.owner.starts_with("std::expected<"))
+    entry.definition = "expected as " + entry.definition;
 }
 
 void layout_builder::add_notification(const std::string& name, const type_facts& facts) {

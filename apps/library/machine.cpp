@@ -146,9 +146,9 @@ public:
     last_ = {at.slot};
     group_ = at.group;
     writes_ = 0;
-    version_ = at.version;
-    if (functions_.on_deadline)
-      handle_deadlines(at);
+    auto had_deadlines = std::exchange(version_, at.version) >= described_->deadlines_since_;
+    if (functions_.on_deadline) // Before the first log time, and before the version, the log may have been quiet.
+      handle_deadlines(at, std::chrono::milliseconds{had_deadlines && at.elapsed_ms < at.now ? at.elapsed_ms : 0});
   }
 
   /// The replica also asks while a command is paused, and the state may then be half changed.
@@ -300,11 +300,11 @@ private:
   }
 
   /// If the deadline stays, the next batch waits. Otherwise a mistake in `on_deadline` would fill the log with empty batches.
-  void handle_deadlines(context& at) {
+  void handle_deadlines(context& at, std::chrono::milliseconds gap) {
     constexpr int max_calls = 1024; // The next batch continues.
     constexpr int64_t retry_ms = 100;
     update_deadline(); // The version may have risen.
-    if (std::chrono::milliseconds gap{at.elapsed_ms}; deadline_ && functions_.on_outage && gap > min_outage && at.slot > 1)
+    if (deadline_ && functions_.on_outage && gap > min_outage)
       run_between_commands("on_outage", at, [&](step& current) { functions_.on_outage(state_.get(), gap, current); });
     auto on_deadline = [&](step& current) { functions_.on_deadline(state_.get(), current); };
     auto is_due = [&] { return deadline_ && *deadline_ <= at.now; };
@@ -380,12 +380,12 @@ private:
       return false;
     }
     auto run = [&] { return entry.perform(state_.get(), command, at, {&described_->appended_, version}); };
-    auto value = functions_.enclose ? enclosed(*at, !entry.is_read, run) : run();
+    auto value = functions_.enclose ? undone_if_refused(*at, !entry.is_read, run) : run();
     if (value.shape == reply_value::meaning::packed && result.wanted()
         && !(given.takes_packed && rules >= packed_reply::first_rules))
       value = encoding::unpacked(value, true);
     write_reply(value, result, rules);
-    return true;
+    return value.shape != reply_value::meaning::refusal || !functions_.enclose;
   } catch (const command_error& refusal) {
     result.error(refusal_text(refusal));
     return false;
@@ -427,6 +427,25 @@ private:
     if (explain && !failed_redo_)
       cause = explain();
     std::rethrow_exception(cause);
+  }
+
+  /// A database undoes a command that returns the error of a `std::expected`, like one that throws.
+  template <class Run>
+  reply_value undone_if_refused(step& at, bool is_write, const Run& run) const {
+    std::optional<reply_value> refusal;
+    try {
+      return enclosed(at, is_write, [&] {
+        auto value = run();
+        if (value.shape != reply_value::meaning::refusal)
+          return value;
+        refusal = std::move(value);
+        throw command_error{"refused"};
+      });
+    } catch (const command_error&) {
+      if (!refusal)
+        throw;
+      return std::move(*refusal);
+    }
   }
 
   void forget_operation() {

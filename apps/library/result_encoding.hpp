@@ -361,10 +361,12 @@ T from_reply(const reply_value& reply) {
       internal::expect_type(reply.elements.size() == 2);
       return T{std::unexpect, encoding::from_reply<typename T::error_type, false>(reply.elements[1])};
     }
-    if constexpr (std::is_void_v<typename T::value_type>)
+    if constexpr (std::is_void_v<typename T::value_type>) {
+      internal::expect_type(reply.type == reply_value::kind::status);
       return T{};
-    else
+    } else {
       return T{std::in_place, encoding::from_reply<typename T::value_type, false>(reply)};
+    }
   } else {
     internal::result_reader in{reply};
     return internal::result_in<T>(in, in.first(), 0);

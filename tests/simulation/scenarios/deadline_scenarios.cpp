@@ -88,6 +88,24 @@ void session_outlasts_lost_majority(scripted_cluster& cluster) {
   }
 }
 
+void session_outlasts_restore(scripted_cluster& cluster) {
+  cluster.expect(0, "keep client 4000", "OK");
+  const std::vector copies{cluster.host(0).disk().copy(), cluster.host(1).disk().copy()};
+  auto restored = cluster.start(cluster.restore(copies, false));
+  auto alone = *cluster.host(restored).file(), with_other = alone;
+  with_other.nodes.push_back({"second", 1001, {"127.0.0.9", 7001}, {}, {"acceptor"}});
+  auto restart_with = [&](const synod::cluster& file) {
+    cluster.kill(restored);
+    cluster.host(restored).assign(std::make_shared<const synod::cluster>(file), "restored");
+    cluster.start(restored);
+  };
+  restart_with(with_other);
+  cluster.expect(restored, "keep client 4000", "NOREPLICAS");
+  cluster.wait(20s);
+  restart_with(alone);
+  expect_rest_of_session(cluster, restored);
+}
+
 state_machine_definition with_sessions() {
   return test::sessions_machine();
 }
@@ -108,6 +126,10 @@ constexpr scenario all_deadline_scenarios[] = {
   {"session-outlasts-lost-majority",
    "a session keeps its time although a minority gets writes",
    session_outlasts_lost_majority,
+   {.machine = with_sessions}},
+  {"session-outlasts-restore",
+   "a session keeps its time while a restored node refuses writes",
+   session_outlasts_restore,
    {.machine = with_sessions}},
 };
 

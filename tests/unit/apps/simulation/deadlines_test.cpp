@@ -1,3 +1,4 @@
+#include "machine_calls.hpp"
 #include "simulation/session_table.hpp"
 
 #include "synod/actors/role/definition.hpp"
@@ -43,6 +44,21 @@ TEST_CASE("a deadline that does not advance gets a limited number of calls, and 
     CHECK(subject->traits().expiry->next_deadline() == (now < 5000 ? 5000 : now + 100));
   }
   CHECK(simulation::query(described, *subject, count_calls{}) == 2 + 2 * 1024);
+}
+
+TEST_CASE("the quiet time before the version of the deadlines is no outage") {
+  auto described = sessions_machine().deadlines(since{2});
+  auto subject = made(described);
+  builder<schema::Reply> ignored;
+  apply_to(subject, std::vector<std::string_view>{"keep", "client", "900000"}, reply{*ignored});
+  auto granted_after = [&](int64_t now, uint16_t version) {
+    machine_context at{.now = now, .version = version, .elapsed_ms = 5000};
+    subject->begin_batch(at);
+    return simulation::query(described, *subject, count_granted_ms{});
+  };
+  CHECK(granted_after(10'000, 1) == 0);
+  CHECK(granted_after(15'000, 2) == 0);
+  CHECK(granted_after(20'000, 2) == 5000);
 }
 
 TEST_CASE("a release that adds deadlines must declare their version") {

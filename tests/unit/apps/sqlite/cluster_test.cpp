@@ -19,9 +19,15 @@ struct announced {
   int number;
 };
 
+struct refuse_late {};
+
 /// Emits during a call that is long enough for forced pauses.
 struct announcing_books : books {
   using books::apply;
+  std::expected<void, int> apply(const refuse_late&) {
+    apply(transfer{"anna", "bert", 100});
+    return std::unexpected{7};
+  }
   void apply(const announce& x, step& at) {
     for (int number = 0; number < x.count; ++number) {
       std::this_thread::sleep_for(std::chrono::microseconds{300});
@@ -40,9 +46,14 @@ struct fixture {
 
   test::temporary_directory directory;
   local_cluster<announcing_books> cluster{
-    ledger::machine<announcing_books>().command<announce>("announce"), 3,
+    ledger::machine<announcing_books>().command<announce>("announce").command<refuse_late>("refuse-late"), 3,
     local_cluster_options{{}, directory.path(), {}, "[replica]\nsnapshot-after = 4096\ncompare-interval = \"100ms\""}};
 };
+
+TEST_CASE_FIXTURE(fixture, "the error of an expected undoes its command") {
+  CHECK(cluster[0].client().call(refuse_late{}).get() == std::unexpected{7});
+  CHECK(cluster[1].client().call(transfer{"anna", "bert", 100}).get() == 1);
+}
 
 TEST_CASE_FIXTURE(fixture, "a violated constraint fails its command on a cluster, and a restart repeats no command") {
   CHECK(cluster[0].client().call(transfer{"anna", "bert", 30}).get() == 1);

@@ -2,6 +2,7 @@
 #include "machine_calls.hpp"
 
 #include "synod/actors/role/definition.hpp"
+#include "synod/actors/role/machine/layout.hpp"
 #include "synod/apps/store/protocol/resp.hpp"
 
 #include <doctest/doctest.h>
@@ -73,6 +74,19 @@ TEST_CASE("an expected keeps its value or its error, whatever their types") {
   check_round_trips(optionals{std::unexpect});
   check_round_trips(std::vector<std::expected<void, std::errc>>{{}, std::unexpected{std::errc::timed_out}});
   check_round_trips(std::expected<int, std::vector<double>>{std::unexpect, std::vector{1.5, -2.0}});
+}
+
+TEST_CASE("a result cannot change from a variant to an expected") {
+  struct earlier {
+    uint64_t version = 0;
+    std::variant<std::monostate, refusal> query(const check&) const { return {}; }
+  };
+  auto conflict = layout_conflict(machine<earlier>("cell").command<check>("check").layout(), described.layout(), "the other",
+                                  layout::scope::calls);
+  CHECK_MESSAGE(conflict.value_or("").contains("expected as"), conflict.value_or("none"));
+  using either = std::variant<std::monostate, refusal>;
+  CHECK_THROWS_AS((std::ignore = encoding::from_reply<std::expected<void, refusal>>(encoding::to_reply(either{refusal{}}))),
+                  decode_error);
 }
 
 TEST_CASE("Redis clients get the value of an expected, or an error in one line") {
