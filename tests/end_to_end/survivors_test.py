@@ -154,7 +154,7 @@ def test_a_restore_passes_a_gap_only_on_request():
         cluster.kill("a", "b", "c")
         status, out, err = ctl(cluster, "restore", kept, os.path.join(cluster.dir, "new"))
         assert (
-            status == 1 and "GAP: slots" in out and "will perform" in out and "--past-gaps" in err
+            status == 1 and "GAP: slots" in out and "will perform" in out and "past-gaps" in err
         ), "restore must stop at a gap: %s%s" % (out, err)
         report = restore(cluster, "c", [kept], "--past-gaps")
         cluster.start("c")

@@ -1,6 +1,9 @@
 // coroutines: three coroutines of Asio race for two seats, in one thread.
 #include <synod/synod.hpp>
 
+// Boost 1.74 does not detect the coroutines of Clang.
+#define BOOST_ASIO_HAS_CO_AWAIT 1
+#define BOOST_ASIO_HAS_STD_COROUTINE 1
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>

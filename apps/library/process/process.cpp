@@ -22,7 +22,7 @@ namespace synod {
 
 namespace {
 
-thread_local bool is_background_thread = false;
+thread_local const process* owner_of_background_thread = nullptr;
 
 uint64_t max_open_files() {
   rlimit limit{};
@@ -276,20 +276,21 @@ void process::run_in_background(std::function<void()> work) try {
   std::lock_guard guard{state_mutex_};
   if (is_stopping_)
     throw stopped{"the node has stopped"};
-  if (background_threads_ >= max_background_threads)
+  if (*background_threads_ >= max_background_threads)
     throw not_performed{fmt::format("the node is at its limit: {} operations are in flight", max_background_threads)};
-  std::thread{[self = shared_from_this(), work = std::move(work)]() mutable {
-    is_background_thread = true;
+  std::thread{[self = shared_from_this(), count = background_threads_, work = std::move(work)]() mutable {
+    owner_of_background_thread = self.get();
     try {
       std::exchange(work, nullptr)();
     } catch (...) {
       self->log_of("synod")->error("the callback of an operation has thrown: {}", text_of(std::current_exception()));
     }
-    std::lock_guard ending{self->state_mutex_};
-    --self->background_threads_;
-    self->ended_.notify_all();
+    std::unique_lock{self->state_mutex_}.unlock(); // The starter has counted this thread.
+    self.reset();                                  // After `stop`, the program may exit.
+    --*count;
+    count->notify_all();
   }}.detach();
-  ++background_threads_;
+  ++*background_threads_;
 } catch (const std::system_error& why) {
   throw not_performed{std::string{"the operation has no thread: "} + why.what()};
 }
@@ -465,8 +466,8 @@ void process::stop() {
   }
   note_end();
   stop_singletons(no_timeout);
-  std::unique_lock guard{state_mutex_}; // A callback may stop the node.
-  ended_.wait(guard, [this] { return background_threads_ == 0 || is_background_thread; });
+  for (size_t running = 0; owner_of_background_thread != this && (running = *background_threads_) > 0;) // A callback may stop it.
+    background_threads_->wait(running);
 }
 
 void process::stop_at_end() noexcept {

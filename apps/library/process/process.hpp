@@ -128,12 +128,12 @@ private:
   std::promise<std::optional<initial_cluster>> found_; // `nullopt` if the process stops first
   std::once_flag wait_end_;
   std::thread starter_; // waits for `found_`
+  std::shared_ptr<std::atomic<size_t>> background_threads_ = std::make_shared<std::atomic<size_t>>(0);
 
-  std::mutex state_mutex_;                                    // for the next eight members; its holder never waits
+  std::mutex state_mutex_;                                    // for the next seven members; its holder never waits
   std::map<std::string, std::shared_ptr<call_queue>> queues_; // by node
   std::vector<caf::weak_actor_ptr> spawned_;                  // roles and node actors
   std::vector<std::string> secrets_ = config_->secrets;
-  size_t background_threads_ = 0;
   bool has_failed_ = false;
   bool has_ended_ = false;
   std::optional<std::string> failure_; // set after `on_fatal` has returned
