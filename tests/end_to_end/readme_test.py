@@ -300,7 +300,7 @@ def test_the_commands_for_certificates_between_nodes_work(serving):
     for name in "abc":
         cluster.replace(name, [(home / (name + end)).read_text() for end in (".crt", ".key")], (home / "ca.crt").read_text())
     serving(cluster)
-    assert "leader" in run(home, ASK_WITH_CERTIFICATE)
+    assert "The cluster is healthy" in run(home, ASK_WITH_CERTIFICATE)
     run(home, REVOKE)
     cluster.reload("a", authorities=(home / "ca.crt").read_text())
     wait_until(lambda: cluster.logged("a", "certificate revoked"), "a ends its link to c")

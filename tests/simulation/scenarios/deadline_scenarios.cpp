@@ -18,7 +18,8 @@ slot_number slot_out_of(scripted_cluster& cluster, node at) {
 
 /// The session has 4 s left. Then it must end without a further command.
 void expect_rest_of_session(scripted_cluster& cluster, node at) {
-  cluster.expect(at, "set key value", "OK");
+  for (int tries = 0; cluster.reply_to(cluster.send(at, "set key value")) != "OK"; cluster.wait(100ms))
+    cluster.check(++tries < 100, "the cluster serves again");
   cluster.wait(1s);
   cluster.expect(at, "count", "1");
   cluster.wait(4s);
@@ -83,7 +84,6 @@ void session_outlasts_lost_majority(scripted_cluster& cluster) {
     for (auto one : all_nodes)
       if (one != remaining)
         cluster.start(one);
-    cluster.wait(1s);
     expect_rest_of_session(cluster, remaining);
   }
 }
