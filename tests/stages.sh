@@ -46,7 +46,7 @@ enter_npm_directory() { # DIRECTORY [DEBIAN_PACKAGE ...]
 default_cases() { end_to_end release -m main_use tests/soak tests/end_to_end; }
 
 default_ctest() {
-  build release unit-tests fixtures regression-sim global-nodes sql-sim && run_ctest release --label-exclude 'extended|installed|coverage-marks'
+  build release unit-tests fixtures regression-sim global-nodes coroutines sql-sim && run_ctest release --label-exclude 'extended|installed|coverage-marks'
 }
 
 stage_default() {

@@ -71,7 +71,7 @@ def test_two_new_nodes_join_a_single_node_that_has_data(serving):
     cluster.start("a")
     cluster.wait_for_service()
     assert cluster.client("b")("SET", "lock", "second", "NX") is None, "the lock has two holders"
-    wait_for_problem(cluster, "file-differs", "synod-ctl apply")
+    wait_for_problem(cluster, "file-differs", "start the new nodes and add them")
     change(cluster, "apply")
     wait_until(lambda: not cluster.problems(), "status has no problem")
     cluster.kill("a")
@@ -88,7 +88,7 @@ def test_two_wiped_nodes_serve_nothing_until_the_survivor_is_restored(cluster):
         cluster.launch(name)
     wait_for_log(cluster, "a", "bootstrap the cluster; node c at")
     cluster.start("c")
-    wait_for_problem(cluster, "data-lost", "synod-ctl restore")
+    wait_for_problem(cluster, "data-lost", "restore the cluster")
     for name in "abc":
         with pytest.raises((ReplyError, ConnectionError)):
             cluster.client(name, timeout=30)("GET", "key")

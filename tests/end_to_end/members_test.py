@@ -384,7 +384,7 @@ def test_a_new_node_may_reuse_the_address_of_a_lost_one(cluster):
     cluster.kill("b")
     cluster.address["d"], cluster.resp["d"] = cluster.address["b"], cluster.resp["b"]
     join(cluster, "d", "a")
-    refused(cluster, "remove-node b first", "apply", config=file_for(cluster, "d", "a"))
+    refused(cluster, "remove node b first", "apply", config=file_for(cluster, "d", "a"))
     change(cluster, "remove-node", "b")
     add(cluster, "d")
     found = cluster.status()

@@ -128,7 +128,7 @@ def test_a_flush_is_undone_and_the_restored_cluster_refuses_writes_until_apply(s
     client = cluster.client("a")
     assert client("MGET", "before", "same slot", "after") == [b"kept", None, b"kept"]
     for name in "ab":
-        with pytest.raises(ReplyError, match="NOREPLICAS .* synod-ctl apply; to run alone"):
+        with pytest.raises(ReplyError, match="NOREPLICAS .* and add them; to run alone"):
             cluster.client(name).retry("SET", "early", "one copy")
     with pytest.raises(ReplyError, match="NOREPLICAS"):
         cluster.client("a", 30)("BLPOP", "queue", 0)
