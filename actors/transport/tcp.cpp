@@ -204,6 +204,19 @@ void acknowledge_now(int socket) {
   ::setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
+caf::expected<std::vector<endpoint>> resolve(const endpoint& where) {
+  auto all = addresses_of(where, 0);
+  if (!all)
+    return all.error();
+  std::vector<endpoint> found;
+  for (auto* address = all->get(); address; address = address->ai_next) {
+    sockaddr_storage copy{};
+    std::memcpy(&copy, address->ai_addr, address->ai_addrlen);
+    found.push_back(endpoint_of(copy));
+  }
+  return found;
+}
+
 caf::expected<int> connect_to(const endpoint& where, std::chrono::milliseconds limit, name_lookup lookup, size_t turn) {
   auto all = lookup == name_lookup::limited ? addresses_within(where, limit) : addresses_of(where, 0);
   if (!all)

@@ -10,6 +10,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace synod {
 
@@ -65,6 +66,9 @@ void limit_unsent(int socket, int bytes);
 
 /// Acknowledges the received bytes now, instead of with the next reply.
 void acknowledge_now(int socket);
+
+/// Returns each numeric address of the host, with the port. Blocks while the name server does not answer.
+caf::expected<std::vector<endpoint>> resolve(const endpoint& where);
 
 /// A caller that repeats its attempts can limit the wait for the name server.
 enum class name_lookup : uint8_t { patient, limited };
