@@ -15,6 +15,7 @@ import pytest
 
 from authority import Authority
 from cluster import BIN, Load, free_ports, wait_until, write_private
+from isolation import own_mounts, run
 
 FOREVER = "?max-age-ms=1000000"
 SECRET = 'a secret with "quotes"'
@@ -312,3 +313,18 @@ def test_bad_input_gets_an_error_and_changes_nothing(servers):
     twice = subprocess.run(servers.command("b", "b"), capture_output=True, text=True, timeout=90)
     assert twice.returncode == 2 and "'b'" in twice.stderr, twice.stderr
     assert servers.route("a", "GET", "shop")[:2] == (200, "host-1")
+
+
+@pytest.mark.long
+@pytest.mark.skipif(os.geteuid() != 0, reason="mounts need root")
+def test_a_bootstrap_needs_an_answer_from_each_address_of_a_seed(scratch):
+    """The first address of the name is the empty node itself. A member at the second one might be restarting."""
+    servers, hosts = Servers(scratch), pathlib.Path(scratch, "hosts")
+    hosts.write_text("127.0.0.1 seeds.test\n127.0.0.2 seeds.test\n")
+    with own_mounts():
+        run("mount", "--bind", str(hosts), "/etc/hosts")
+        servers.start("a", "--seed=seeds.test:%d" % servers.ports["a"]["address"])
+        status, text, _ = servers.ask("a", "admin", "POST", "/bootstrap")
+        assert status != 200 and "a cluster may exist there: 127.0.0.2" in text, text
+        hosts.write_text("127.0.0.1 seeds.test\n::1 seeds.test\n")  # The node does not listen on IPv6.
+        servers.operate("a", "POST", "/bootstrap")

@@ -5,6 +5,7 @@
 #include "synod/actors/node/storage/shared_settings.hpp"
 #include "synod/actors/role/diagnostics/error_text.hpp"
 #include "synod/actors/transport/system_config.hpp"
+#include "synod/actors/transport/tcp.hpp"
 #include "synod/apps/library/admin/status_request.hpp"
 #include "synod/messages/facts.hpp"
 
@@ -76,17 +77,32 @@ std::string find_unequal_list(const std::map<std::string, std::string>& terms, c
   return {};
 }
 
-/// Returns why the seeds do not rule an existing cluster out, or `nullopt`.
-std::optional<goal_result> check_seeds(caf::scoped_actor& self, const cluster& file) {
-  for (auto& seed : file.seeds) {
-    node_connection node{self, file, seed};
-    if (auto hello = node.hello(); !hello)
-      return goal_result{goal_result::late, fmt::format("{} does not answer, so a cluster may exist there: {}",
-                                                        label_of({}, seed), synod::text_of(node.problem()))};
-    else if (hello->getClusterId() != 0)
+/// Returns why a seed does not rule an existing cluster out, or `nullopt`. Its name may resolve to several nodes, including the
+/// empty ones, so each address must answer. Nodes may listen on only one version of IP, so one version suffices.
+std::optional<goal_result> check_seed(caf::scoped_actor& self, const cluster& file, const endpoint& seed) {
+  auto doubt = [&](const std::string& why) {
+    return goal_result{goal_result::late,
+                       fmt::format("{} does not answer, so a cluster may exist there: {}", label_of({}, seed), why)};
+  };
+  auto addresses = resolve(seed);
+  if (!addresses)
+    return doubt(synod::text_of(addresses.error()));
+  std::map<bool, std::string> silent; // by whether the address is one of IPv6
+  std::set<bool> answering;
+  for (auto& address : *addresses) {
+    node_connection node{self, file, address};
+    auto hello = node.hello();
+    if (hello && hello->getClusterId() != 0)
       return goal_result{goal_result::refused,
                          label_of({}, seed) + " belongs to a cluster, so a bootstrap would create a second one"};
+    if (auto is_ipv6 = address.host.contains(':'); hello)
+      answering.insert(is_ipv6);
+    else
+      silent[is_ipv6] = fmt::format("{}: {}", to_string(address), synod::text_of(node.problem()));
   }
+  for (auto& [is_ipv6, why] : silent)
+    if (answering.empty() || answering.contains(is_ipv6))
+      return doubt(why);
   return std::nullopt;
 }
 
@@ -96,8 +112,9 @@ goal_result permit_bootstrap(caf::scoped_actor& self, const cluster& file, const
                              bool& has_permitted) {
   if (auto unreachable = find_unreachable(reports); !unreachable.empty())
     return {goal_result::late, unreachable};
-  if (auto doubt = has_permitted ? std::nullopt : check_seeds(self, file))
-    return *doubt;
+  for (auto& seed : file.seeds)
+    if (auto doubt = has_permitted ? std::nullopt : check_seed(self, file, seed))
+      return *doubt;
   std::map<std::string, node_connection> nodes;
   std::map<std::string, std::string> terms;
   std::string first_node;
