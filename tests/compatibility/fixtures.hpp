@@ -49,6 +49,13 @@ void write_connection(const fixture_directory& to);
 /// Feeds those bytes to two processes. Adds to the results what the processes receive, and whether they send the same bytes.
 void replay_connection(fixture_directory& from);
 
+// differences.cpp
+
+/// Writes a series of similar frames, as a link shortens them.
+void write_differences(const fixture_directory& to);
+/// Adds the frames of that file to the results.
+void read_differences(fixture_directory& from);
+
 // log_writer.cpp
 
 /// Writes an acceptor's log with the commands in the text of commands.txt.

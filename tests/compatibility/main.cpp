@@ -122,6 +122,7 @@ std::vector<std::string> results_of(const fs::path& directory) {
   read_export(from);
   read_messages(from);
   replay_connection(from);
+  read_differences(from);
   return from.results;
 }
 
@@ -133,6 +134,7 @@ void write_fixtures(const fs::path& directory, const fs::path& commands) {
   write_export(to);
   write_messages(to);
   write_connection(to);
+  write_differences(to);
   write_file(directory / "results.txt", fmt::format("{}\n", fmt::join(results_of(directory), "\n")));
 }
 
