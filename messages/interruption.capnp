@@ -1,4 +1,5 @@
-# Failing an operation in place: the message between replicas, and what a replica stores about it (protocol.md).
+# Failing an operation in place: the message between replicas, and what a replica stores about it.
+# explanations/crashing-command.md has the rules.
 @0xc4f19a7be3d05286;
 
 using Cxx = import "/capnp/c++.capnp";

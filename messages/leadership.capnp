@@ -1,4 +1,4 @@
-# Messages for failure detection and leadership transfer (protocol.md, "Timing").
+# Messages for failure detection and leadership transfer (explanations/liveness.md).
 @0xc4df1f5b3f6b2a97;
 
 using Cxx = import "/capnp/c++.capnp";

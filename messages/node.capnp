@@ -186,7 +186,7 @@ struct ProbeRound {
   activeNodes @1 :List(UInt32); # this node, and the nodes from which bytes have arrived
   countsSilence @2 :Bool;    # they include a quorum of acceptors, so the silence of the others is not this node's fault
   maxSilentRounds @3 :UInt32; # a peer is lost after so many silent rounds
-  front @4 :UInt64;          # the slot_out of the other serving replicas against which lag is measured (protocol.md), or 0
+  front @4 :UInt64;          # the slot_out of the other serving replicas against which lag is measured, or 0
   contacts @5 :List(UInt32); # the active nodes that have also received bytes from this node, according to their latest report
 }
 

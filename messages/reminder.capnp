@@ -1,4 +1,4 @@
-# Questions that timers repeat instead of large messages (protocol.md, "Timing").
+# Questions that timers repeat instead of large messages (explanations/liveness.md).
 @0xe3b58f1c7a9d2046;
 using Cxx = import "/capnp/c++.capnp";
 using Paxos = import "paxos.capnp";

@@ -8,7 +8,8 @@
 #include <span>
 #include <string_view>
 
-/// These are ordinary commands in the log. Gateways do not offer them. messages/protocol.md explains how singletons use them.
+/// These are ordinary commands in the log. Gateways do not offer them. explanations/notifications.md shows how singletons use
+/// them.
 namespace synod::reserved {
 
 /// No command of a state machine may start with this text.

@@ -1,4 +1,4 @@
-// The small messages of leaders: reminders, heartbeats and the pre-vote (messages/protocol.md, "Timing").
+// The small messages of leaders: reminders, heartbeats and the pre-vote (explanations/liveness.md).
 #include "synod/actors/acceptor/acceptor.hpp"
 
 #include "synod/messages/reminder.hpp"

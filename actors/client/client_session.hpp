@@ -46,8 +46,8 @@ public:
   virtual void fail(ticket origin, session_failure failure, std::string_view why) = 0;
 };
 
-/// Submits a client's operations to the replicas (PMMC section 2.1, messages/protocol.md). A gateway uses one session for all its
-/// connections, and each client actor has its own. This class has no clock and sends nothing. Its owner polls for outgoing
+/// Submits a client's operations to the replicas (PMMC section 2.1, explanations/sessions.md). A gateway uses one session for all
+/// its connections, and each client actor has its own. This class has no clock and sends nothing. Its owner polls for outgoing
 /// messages and passes in the replies.
 ///
 /// Operations to be decided get consecutive numbers (cids), so each is performed once and in the order of submission. The

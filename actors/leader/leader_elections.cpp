@@ -1,4 +1,4 @@
-// Part of class leader: the messages that decide which leader is active (messages/protocol.md, "Timing").
+// Part of class leader: the messages that decide which leader is active (explanations/liveness.md).
 #include "synod/actors/leader/leader.hpp"
 
 #include <spdlog/spdlog.h>

@@ -10,7 +10,7 @@
 namespace synod {
 
 /// Derives every time after which a node, a leader or a session counts as gone from the options of `[leader]`. Raising
-/// `min-timeout` therefore keeps their order, on which the promises of messages/protocol.md ("Timing") rest.
+/// `min-timeout` therefore keeps their order, on which the promises of explanations/liveness.md rest.
 ///
 /// The pauses between repeated questions are local to their roles, because nothing else depends on them.
 struct timing {

@@ -12,7 +12,7 @@
 
 namespace synod {
 
-/// A link has three lanes. Each lane keeps its messages in order (messages/protocol.md, "Lanes").
+/// A link has three lanes. Each lane keeps its messages in order (explanations/links.md).
 ///
 /// A second connection for control messages would be simpler, but could look healthy while the first one is stuck.
 enum class link_lane : uint8_t {

@@ -1,5 +1,5 @@
 /*
- * Learning a chosen value, and passing it to the local acceptor with `keep` (messages/protocol.md, "Catching up").
+ * Learning a chosen value, and passing it to the local acceptor with `keep` (explanations/catching-up.md).
  *
  * A replica collects the acceptors' pvalues at different moments, while leaders compete. A learned pvalue may reach any acceptor
  * at any later time. Scouts and the replica then find the kept pvalue among the votes, although no commander has counted it.

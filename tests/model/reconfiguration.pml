@@ -1,5 +1,5 @@
 /*
- * Reconfiguration with WINDOW (messages/protocol.md, "Reconfiguration").
+ * Reconfiguration with WINDOW (explanations/reconfiguration.md).
  *
  * Slot 1 may decide that acceptor D replaces C. The new configuration then applies from slot 1 + WINDOW.
  * The old quorum {A, C} and the new quorum {B, D} have no acceptor in common. A leader may learn of the change late, or never.

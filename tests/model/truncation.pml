@@ -1,5 +1,5 @@
 /*
- * Log truncation (messages/protocol.md, "Log truncation" and "Catching up").
+ * Log truncation (explanations/catching-up.md).
  *
  * Replicas write snapshots, and each acceptor drops the slots that two snapshots cover, at any moment.
  * Meanwhile, leaders are elected, and decide slots again for lagging replicas. A p1b comes in chunks of one slot.

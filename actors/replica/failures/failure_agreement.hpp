@@ -14,8 +14,8 @@ namespace synod {
 
 /// Any replica may answer a client alone, and crashes differ between hosts. An operation may therefore fail only if no replica
 /// has ever finished it, and none ever will. That needs the abstentions of *all* replicas of its slot. A decided record of the
-/// failure would not do: the window may be full, and a replay meets the operation before that record. messages/protocol.md has
-/// the rules, whose numbers the code names, and tests/model/failing.pml checks them.
+/// failure would not do: the window may be full, and a replay meets the operation before that record.
+/// explanations/crashing-command.md has the rules, whose numbers the code names, and tests/model/failing.pml checks them.
 ///
 /// After a restart, a replica waits before the batch, so that it can still take and serve snapshots. It waits within the batch
 /// for an operation that it has undone, and then serves its latest commit.

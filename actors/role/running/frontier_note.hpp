@@ -9,8 +9,7 @@
 namespace synod {
 
 /// The *frontier* is the first operation that no process of a data directory has finished. Only a replica that knows its frontier
-/// can abstain from an operation, because it must never have performed it (messages/protocol.md, "Failing an operation in
-/// place").
+/// can abstain from an operation, because it must never have performed it (explanations/crashing-command.md).
 ///
 /// A signal handler writes the note, so it has a fixed layout instead of a schema. A damaged note counts as none, which is safe.
 struct frontier_note {

@@ -11,7 +11,7 @@
 namespace synod {
 
 /// An old replica may have acknowledged any operation of the surviving logs, so the new cluster never fails one in place. Only
-/// these fail (messages/protocol.md, "Backup and restore"):
+/// these fail (explanations/restores.md):
 /// - those that a surviving replica has failed in place;
 /// - one that has interrupted a replica, if the notes of all replicas of its slot name it as their frontier,
 ///   unless the cause was a database error, which the restore may have cured;

@@ -10,7 +10,7 @@ void damage_file(run_context& context, simulated_host& host, const std::string& 
                  simulated_disk::harm how = simulated_disk::harm::flipped_bit);
 
 /// Harms a random place in a random kind of file. Returns false and does nothing if that place is outside the guarantees
-/// (messages/protocol.md, "Disk damage"):
+/// (explanations/damaged-logs.md):
 /// - log records that neither the mark nor a later record proves durable;
 /// - the only current copy in a file with two copies;
 /// - a snapshot that may be the last copy of truncated slots.

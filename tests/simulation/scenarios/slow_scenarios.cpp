@@ -1,4 +1,4 @@
-// Scenarios about large values on slow links and disks, and about bad links (messages/protocol.md, "Timing").
+// Scenarios about large values on slow links and disks, and about bad links (explanations/liveness.md).
 #include "simulation/scenarios/scenarios.hpp"
 #include "synod/apps/simulation/scenarios/scripted_cluster.hpp"
 
