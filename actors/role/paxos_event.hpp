@@ -12,8 +12,6 @@ namespace synod {
 
 /// A step of the leader or the acceptor of one node (PMMC figures 4, 6 and 7). `basic_role::observe` delivers these events, and
 /// roles can send them to each other. Later releases may add kinds and fields.
-///
-/// Provisional: this may change in a minor release.
 struct paxos_event {
   enum kind : uint8_t {
     scout_started,     ///< An election starts phase 1, for the slots from `slot` on.

@@ -9,7 +9,7 @@
 
 namespace synod {
 
-/// The result of `future::on`, for one `co_await`. Provisional: this may change in a minor release.
+/// The result of `future::on`, for one `co_await`.
 template <class Future, class Post>
 class [[nodiscard]] awaitable {
 public:

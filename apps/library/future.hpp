@@ -164,7 +164,6 @@ public:
   /// Returns an operand for `co_await`, which returns or throws like `get`. When the future is ready, `post(resume)` is called in
   /// a thread of Synod, and must pass the function `resume` to the coroutine's executor. A future that is ready already does not
   /// suspend. You may destroy the waiting coroutine in its executor: the call then continues, and `post` is not used afterwards.
-  /// Provisional: this may change in a minor release.
   template <class Post>
   awaitable<future, Post> on(Post post) const {
     return {*this, std::move(post)};

@@ -5,7 +5,7 @@
 
 namespace synod {
 
-/// The result of `node::read_local`. Provisional: this may change in a minor release.
+/// The result of `node::read_local`.
 template <class Value>
 struct local_result {
   Value value;

@@ -314,7 +314,7 @@ private:
 ///     void describe(status_entries& to) const;                  // optional: status and metrics
 ///
 /// A state in memory that does not block may have deadlines. Each replica calls the last two functions at the same position,
-/// before the commands of a slot. They may change the state and emit. Provisional: this may change in a minor release.
+/// before the commands of a slot. They may change the state and emit.
 ///
 ///     std::optional<step::time> next_deadline() const;   // the earliest one; must be fast
 ///     void on_deadline(step& at);                        // repeated while `at.now` has reached it
@@ -441,7 +441,7 @@ public:
   }
 
   /// Declares that version `first` has added the deadlines of the state. Replicas ignore them until the cluster uses that
-  /// version. Provisional: this may change in a minor release.
+  /// version.
   [[nodiscard]] machine deadlines(since first) const {
     static_assert(internal::has_deadlines<State>, "The state lacks next_deadline() const and on_deadline(synod::step&).");
     auto extended = *this;

@@ -7,7 +7,7 @@
 
 namespace synod {
 
-/// The result of `node::compare_states`. Provisional: this may change in a minor release.
+/// The result of `node::compare_states`.
 struct comparison_report {
   struct replica {
     std::string node;

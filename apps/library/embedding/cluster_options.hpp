@@ -8,7 +8,7 @@
 
 namespace synod {
 
-/// A node of a `cluster_options`. Provisional: this may change in a minor release.
+/// A node of a `cluster_options`.
 struct cluster_node {
   std::string name;    ///< 1 to 64 letters, digits, '-', '_' and '.'
   std::string address; ///< HOST:PORT, at which other nodes reach it
@@ -16,15 +16,14 @@ struct cluster_node {
   std::string listen{}; ///< HOST or HOST:PORT to bind instead of `address`; may be a wildcard
 };
 
-/// The PEM files of the table `[node-tls]`. A node reloads them when they change. Provisional: this may change in a minor
-/// release.
+/// The PEM files of the table `[node-tls]`. A node reloads them when they change.
 struct node_certificates {
   std::filesystem::path certificate; ///< of this node, which it names, or of a client
   std::filesystem::path key;
   std::filesystem::path authorities; ///< of this cluster alone; may also have revocation lists
 };
 
-/// Replaces the cluster file and the secret file. Provisional: this may change in a minor release.
+/// Replaces the cluster file and the secret file.
 struct cluster_options {
   std::string name;
   /// Only a way to find the cluster, because a data directory knows its members. A node lists itself. While its directory may be
@@ -36,7 +35,7 @@ struct cluster_options {
   std::vector<std::string> secrets{};
   std::string settings{}; ///< any other keys and tables of the cluster file, in TOML
   /// Up to 64 further addresses, as HOST:PORT, at which any member may answer. A host name may resolve to several nodes,
-  /// including this one. With groups, each is the address of group 0.
+  /// including this one; a bootstrap needs an answer from each. With groups, each is the address of group 0.
   std::vector<std::string> seeds{};
   std::optional<node_certificates> node_tls{}; ///< instead of `secrets`, or in addition to them
 };

@@ -13,7 +13,7 @@ struct connect_options {
   std::shared_ptr<spdlog::logger> logger{};  ///< null: no log
   client_options client{};
   std::optional<unsigned> group{}; ///< the group that `connect` reaches, if the cluster file has groups
-  /// Replaces the certificate of `[node-tls]`, usually by that of a client. Provisional: this may change in a minor release.
+  /// Replaces the certificate of `[node-tls]`, usually by that of a client.
   std::filesystem::path certificate{};
   std::filesystem::path key{}; ///< of `certificate`
 };
@@ -47,8 +47,7 @@ inline typed_client<> connect(const std::filesystem::path& config_file, const co
   return {connect_backend(config_file, nullptr, options), nullptr};
 }
 
-/// The same, with the cluster in code. One running member suffices, in `nodes` or in `seeds`. Provisional: this may change in a
-/// minor release.
+/// The same, with the cluster in code. One running member suffices, in `nodes` or in `seeds`.
 template <std::same_as<cluster_options> Options, class State>
 typed_client<State> connect(const Options& listed, const machine<State>& described, const connect_options& options = {}) {
   return {connect_backend(listed, &described, options), std::make_shared<const basic_machine>(described)};
@@ -56,8 +55,6 @@ typed_client<State> connect(const Options& listed, const machine<State>& describ
 
 /// Like `connect`, for each group of the cluster file. Waits only until it has reached one group, so that a group which is down
 /// delays no call to the others. Calls to such a group wait for it, within their timeouts. Ignores `options.group`.
-///
-/// Provisional: this may change in a minor release.
 template <class State>
 group_clients<State> connect_groups(const std::filesystem::path& config_file, const machine<State>& described,
                                     const connect_options& options = {}) {

@@ -42,8 +42,6 @@ private:
 ///
 /// Keep this object rather than the clients that it returns. When a group leaves the local node, this object reaches it over the
 /// network, but its earlier clients fail with `stopped`.
-///
-/// Provisional: this may change in a minor release.
 template <class State = void>
 class group_clients {
 public:

@@ -82,7 +82,7 @@ public:
   class member : public basic_member {
   public:
     typed_client<State> client() const { return {backend(), described()}; }
-    /// See `node::read_local`. Provisional: this may change in a minor release.
+    /// See `node::read_local`.
     template <class Query>
     future<local_result<result_of<State, Query>>> read_local(const Query& query,
                                                              std::chrono::milliseconds max_age = no_timeout) const {

@@ -36,8 +36,6 @@ protected:
 ///     synod::local_groups groups{machine, 4, 3};
 ///     groups.clients().of("alice").call(deposit{"alice", 5}).get();
 ///     groups[2].stop(0); // node a of group 2
-///
-/// Provisional: this may change in a minor release.
 template <class State = void>
 class local_groups : public basic_local_groups {
 public:

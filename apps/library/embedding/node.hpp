@@ -52,7 +52,7 @@ struct node_options : embedding_options {
   /// The group to run, if the cluster file has groups. Its data is in the subdirectory of `data_directory` with that number.
   /// A `node` needs this option for such a file, and `node_groups` runs all groups of the node without it.
   std::optional<unsigned> group{};
-  /// Replaces `config_file`. Provisional: this may change in a minor release.
+  /// Replaces `config_file`.
   std::optional<cluster_options> cluster{};
 
   /// Reads --config-file, --node, --data-dir, --group, --secret-file, --export-state, --log-level and --log-json, as synod-node
@@ -70,7 +70,7 @@ struct node_status {
     std::vector<std::string> roles;
     bool is_connected; ///< with this node; true for this node itself
   };
-  /// A node that is connected with this one, and waits for `add_node`, or to replace the member of its name. Provisional.
+  /// A node that is connected with this one, and waits for `add_node`, or to replace the member of its name.
   struct joiner {
     std::string name;
     bool has_caught_up; ///< `add_node` waits for that
@@ -89,8 +89,7 @@ struct node_status {
   unsigned failures_tolerated = 0;   ///< how many more nodes may fail before writes stop
   std::vector<member> members;       ///< sorted by name; empty until the node has found its cluster
   std::vector<problem> problems;     ///< of this node, its roles and its links
-  /// The remaining members are provisional. The replica of this node has performed all slots below `slot`, which is 0 without a
-  /// state.
+  /// The replica of this node has performed all slots below `slot`, which is 0 without a state.
   uint64_t slot = 0;
   /// For how long most other replicas have been ahead, in steps of 200 ms. `nullopt` without a replica or a majority.
   std::optional<std::chrono::milliseconds> lag{};
@@ -118,11 +117,10 @@ public:
   /// Waits only for this node, for at most 5 s. A node that does not answer in that time is not ready.
   node_status status() const;
   /// Returns the text that an HTTP port serves at /metrics, for Prometheus. Needs no port, and waits like `status`. Throws
-  /// `not_performed` if the node does not answer. Provisional: this may change in a minor release.
+  /// `not_performed` if the node does not answer.
   std::string metrics() const;
   /// Makes this node the leader, like `synod-ctl move-leader`. Waits, and returns a description. Throws `not_performed` if the
-  /// node has no leader role or lags, and `outcome_unknown` after the client's timeout. Provisional: this may change in a minor
-  /// release.
+  /// node has no leader role or lags, and `outcome_unknown` after the client's timeout.
   std::string lead() const;
 
   /// Writes a new file with every write that was acknowledged before the call, like `synod-ctl backup`. Waits until the file is
@@ -183,17 +181,16 @@ public:
   ///
   /// Throws `not_performed` if it has permitted nothing: a listed node belongs or has belonged to a cluster, as after an earlier
   /// call, or does not answer within the client's timeout, or the lists differ, or the cluster has groups. Throws
-  /// `outcome_unknown` for a timeout after the permission. Provisional: this may change in a minor release.
+  /// `outcome_unknown` for a timeout after the permission.
   std::string bootstrap() const;
   /// Adds a running node, or moves or replaces the member of that name. This node must be a member with a replica. The new node
   /// must have started with an empty directory, and must list a member. Waits, returns and throws like `apply`. With groups,
-  /// `added.address` is that of group 0. Provisional: this may change in a minor release.
+  /// `added.address` is that of group 0.
   std::string add_node(const cluster_node& added) const;
   /// Removes a member, like `synod-ctl remove-node`. Waits, returns and throws like `apply`.
   std::string remove_node(const std::string& name) const;
 
-  // The next four functions connect with all nodes, so a frozen one delays them by several seconds. They and `set_secrets` are
-  // provisional, and may change in a minor release.
+  // The next four functions connect with all nodes, so a frozen one delays them by several seconds.
 
   /// Returns the causes of all problems, like `synod-ctl status`. Some show only in a comparison of the nodes, such as different
   /// secrets, and so never appear in `status`.
@@ -215,7 +212,7 @@ public:
 
   /// Returns at once, and calls `operation(node, arguments...)` in a thread of the node. The future has its result or its
   /// exception, and its callback runs in that thread. `stop` ends the operations of this class, and waits for the thread. With 16
-  /// operations in flight, a further one fails with `not_performed`. Provisional: this may change in a minor release.
+  /// operations in flight, a further one fails with `not_performed`.
   ///
   ///     co_await node.async(&synod::basic_node::backup, "today.backup").on(post);
   template <class Operation, class... Arguments>
@@ -278,7 +275,7 @@ public:
   ///
   /// The future has `not_performed` if the age exceeds `max_age`, or if the node has no replica. Likewise if that replica is
   /// quarantined, loads its state, or has not reached a majority since its start. The other errors and the timeout are those of
-  /// `typed_client::call`. Provisional: this may change in a minor release.
+  /// `typed_client::call`.
   template <class Query>
   future<local_result<result_of<State, Query>>> read_local(const Query& query,
                                                            std::chrono::milliseconds max_age = no_timeout) const {

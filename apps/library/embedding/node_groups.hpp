@@ -69,8 +69,6 @@ private:
 ///
 /// The constructors throw `start_error`, before any group has started if a directory does not match the cluster file. They refuse
 /// `on_leader` and `exports_state` for several local groups.
-///
-/// Provisional: this may change in a minor release.
 template <class State = void>
 class node_groups : public basic_node_groups {
 public:

@@ -33,7 +33,7 @@ restore_report restore_node(const registry* known, const basic_machine* describe
 /// acceptor.
 ///
 /// Throws `gap_error`, or another `start_error`, for example if a directory is in use or the target has data. After any error or
-/// a crash, the target is no data directory, and the call can be repeated. Provisional: this may change in a minor release.
+/// a crash, the target is no data directory, and the call can be repeated.
 template <class State>
 restore_report restore(const machine<State>& described, const node_options& options,
                        const std::vector<std::filesystem::path>& sources, const restore_options& how = {}) {

@@ -19,8 +19,6 @@ int run_node(const registry& known, int argc, char** argv);
 /// The part of a program that uses its node. It runs in its own thread from the start of the node on, possibly before the cluster
 /// serves. `stop` is requested after the drain time; the function then has 3 s to return, before the node stops anyway. If it
 /// returns earlier, the node keeps running. If it throws, the process exits with status 1.
-///
-/// Provisional: this may change in a minor release.
 template <class State>
 using node_function = std::type_identity_t<std::function<void(node_groups<State>& node, std::stop_token stop)>>;
 
@@ -56,7 +54,7 @@ struct node_program {
 /// \endcond
 
 /// Like `run_node`, for a program with its own state machine and its own work. `serve` may be empty, and its clients get
-/// `client`. Only the type of `serve` is provisional.
+/// `client`.
 ///
 ///     return synod::run_program(machine, argc, argv, [](auto& node, auto stop) { serve_http(node.clients(), stop); });
 template <class State>

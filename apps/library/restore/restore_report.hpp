@@ -9,7 +9,7 @@
 
 namespace synod {
 
-/// The decisions that a restore from surviving data directories may need. Provisional: this may change in a minor release.
+/// The decisions that a restore from surviving data directories may need.
 struct restore_options {
   bool past_gaps = false; ///< continue after lost slots, lost commands and damage, although acknowledged writes may be missing
   /// The commands of these slots count as failed, except those before one that has stopped a replica. The restore then starts
@@ -34,7 +34,7 @@ struct restore_gap {
 };
 
 /// The contents of the sources, and what the new cluster will do with them. A backup has no log, so it has no slots after its
-/// snapshot, and no gaps. Provisional: this may change in a minor release.
+/// snapshot, and no gaps.
 struct restore_report {
   std::string backup{};             ///< describes the backup; empty for surviving directories
   std::filesystem::path snapshot{}; ///< a file or a database; empty if there is none

@@ -10,8 +10,6 @@ struct diverted_message;
 
 /// A message of the six kinds that the paper's roles exchange (PMMC figures 1, 4, 6 and 7). Immutable, and cheap to copy. The
 /// number, batching and timing of these messages may change in later releases.
-///
-/// Provisional: this may change in a minor release.
 class paxos_message {
 public:
   enum kind : uint8_t {
@@ -72,8 +70,6 @@ protected:
 /// \endcond
 
 /// The functions that an `interceptor` has in addition to those of a role.
-///
-/// Provisional: this may change in a minor release.
 class basic_interceptor : interceptor_handlers_take_the_message_by_value {
 public:
   /// While the messages that wait for the role, or that it holds, exceed one of these limits, further ones are dropped. `status`
@@ -122,8 +118,6 @@ private:
 /// On real nodes, an interceptor can delay, drop, repeat and reroute. It can therefore stop progress, but cannot make replicas
 /// differ or lose an acknowledged write. Unlike a network, it can hold back one command while its node looks healthy, so that the
 /// command takes effect long after its client's timeout. synod/simulation.hpp has forgeries for the simulator.
-///
-/// Provisional: this may change in a minor release.
 template <class Interface = void>
 class interceptor : public role<Interface>, public basic_interceptor {
 protected:

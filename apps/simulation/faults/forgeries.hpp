@@ -9,7 +9,7 @@ struct ballot;
 namespace synod::simulation {
 
 // Each function returns a changed message for `basic_interceptor::pass`, and needs synod/role.hpp. It throws `std::logic_error`
-// on a real node, and for a message of another kind. They are provisional, so they may change in a minor release.
+// on a real node, and for a message of another kind.
 
 /// Returns a p1b that reports no accepted pvalue. A new leader may then propose another value for a chosen slot (C2).
 paxos_message without_pvalues(const paxos_message& p1b);
