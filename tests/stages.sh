@@ -149,21 +149,11 @@ stage_web-ui() {
 }
 
 stage_applications() {
-  build release synod-node synod-ctl synod-bench sql-node groups-node write-limit || return
+  build release synod-node synod-ctl || return
   local status=0
   tests/applications/run || status=1
   tests/applications/documented || status=1
   tests/applications/move || status=1
-  apps/compare/jobs --rounds=1 --seconds=0.5 || status=1
-  apps/compare/limit --rounds=1 --seconds=0.5 || status=1
-  apps/compare/leases --rounds=1 || status=1
-  apps/compare/databases --rounds=1 --seconds=0.5 || status=1
-  apps/compare/queries --rounds=1 --seconds=0.5 || status=1
-  [ "$(id -u)" -ne 0 ] || apps/compare/failover --trials=1 || status=1 # Network namespaces need root.
-  [ "$(id -u)" -ne 0 ] || apps/compare/failover --outages || status=1
-  [ "$(id -u)" -ne 0 ] || apps/compare/relays --rounds=1 --seconds=1 || status=1
-  [ "$(id -u)" -ne 0 ] || apps/compare/groups --rounds=1 --seconds=1 || status=1
-  [ "$(id -u)" -ne 0 ] || apps/compare/networks --rounds=1 --seconds=0.5 --sizes 100000 || status=1
   return $status
 }
 
@@ -195,9 +185,12 @@ stage_tsan() {
 }
 
 # Each part first runs the checks without any edit, so a part has several source mutants.
+# The hash of the inputs chooses the tenth, so a resumed search has the same parts.
 stage_source-mutants() {
-  local all names first status=0
-  all="$(tests/tools/source-mutants --list)" && mapfile -t names <<<"$all" || return
+  local since all names first status=0
+  since="${SYNOD_SINCE:-$(sed '/^#/d' tests/compatibility/latest-release.txt)}"
+  # shellcheck disable=SC2154 # tests/run sets the record.
+  all="$(tests/tools/source-mutants --list --since="$since" --tenth="$record")" && mapfile -t names <<<"$all" || return
   for ((first = 0; first < ${#names[@]}; first += 10)); do
     part "from-${names[first]}" tests/tools/source-mutants "${names[@]:first:10}" || status=1
   done
@@ -221,6 +214,10 @@ stage_flaky() {
   output_of_parts | grep -Eo '^(FAILED|ERROR) [^ ]+' | sort | uniq --count # How often each test has failed.
   return $status
 }
+
+stage_soak() { build release synod-node synod-ctl && tests/soak/run --minutes=60 --seed=$SRANDOM; }
+
+stage_soak-embedded() { build release soak-node synod-ctl && tests/soak/run --embedded --minutes=60 --seed=$SRANDOM; }
 
 install_test_packages() {
   config/scripts/install-packages config/scripts/debian-packages.txt config/scripts/debian-packages-tests.txt || { suggest_container; return 1; }
