@@ -22,7 +22,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - id: list
         shell: bash
         env:
@@ -46,15 +46,15 @@ jobs:
       CCACHE_MAXSIZE: 500M
     steps:
       - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates git zstd
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The stage upgrade builds the latest release, and the history shows which files are new.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: ${{ env.CCACHE_DIR }}
           key: ccache/${{ matrix.stage }}/${{ github.sha }}
           restore-keys: ccache/${{ matrix.stage }}/
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
       - run: config/scripts/install-toolchain
@@ -71,8 +71,8 @@ jobs:
     container: ubuntu:${{ matrix.version }}
     steps:
       - run: apt-get update && apt-get install --yes --no-install-recommends ca-certificates
-      - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/checkout@v7
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
       - run: config/scripts/install-toolchain
@@ -86,9 +86,9 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: .ci/release ${{ matrix.system }} "$GITHUB_REF_NAME"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.system }}
           path: build/published
@@ -99,11 +99,12 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
-          path: build/published
-          merge-multiple: true
+          path: build/artifacts
+      # Both builds may have the same file of sources, and a parallel download into one directory could mix them.
+      - run: mkdir build/published && for system in build/artifacts/*; do mv "$system"/* build/published; done
       - run: .ci/release attach "$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}

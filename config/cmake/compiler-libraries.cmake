@@ -14,7 +14,9 @@ function(synod_add_compiler_notice notice)
   endif()
   file(APPEND ${notice} "\n---- Synod comes with libstdc++ and libgcc ----\n
 These libraries are part of GCC ${build}.
-The sources of each release are at https://gcc.gnu.org/pub/gcc/releases/.
+Each release of Synod has their sources as synod-*-libstdcxx-*-sources.tar.
+The sources of each release of GCC are also at
+https://gcc.gnu.org/pub/gcc/releases/.
 The patches and build scripts of conda-forge's builds are at
 https://github.com/conda-forge/ctng-compilers-feedstock.
 
