@@ -306,7 +306,7 @@ private:
               "slot {}: the command '{}' is only in a log from before release 1.0, and this release may perform it with another "
               "result; nothing was created. Name the directories of all nodes, because another one may have a later state. "
               "Otherwise run the cluster with release 0.10.0, take a backup with its synod-ctl, and restore that with this "
-              "release (see backup.md)",
+              "release (see upgrades.md)",
               slot.number, text_of_operation(*all, unwrap_)));
   }
 
