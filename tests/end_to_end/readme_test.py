@@ -343,19 +343,19 @@ def test_each_printed_client_waits_as_long_as_the_guarantee_demands():
 def test_each_guarantee_names_scenarios_mutants_or_tests_that_exist():
     scenarios = "".join(file.read_text() for file in ROOT.glob("*/simulation/scenarios/*scenarios.cpp"))
     known = {
-        "Scenarios": re.findall(r'^ +\{"([a-z-]+)",', scenarios, re.M),
-        "Mutants": re.findall(r"^\| `(.*?)`", (ROOT / "tests/simulation/mutants.md").read_text(), re.M)
+        "scenarios": re.findall(r'^ +\{"([a-z-]+)",', scenarios, re.M),
+        "mutants": re.findall(r"^\| `(.*?)`", (ROOT / "tests/simulation/mutants.md").read_text(), re.M)
         + re.findall(r"^([\w-]+)\n(?:  .*\n)*  simulate:", (ROOT / "tests/tools/source-mutants.txt").read_text(), re.M),
-        "Tests": [file.name for file in ROOT.glob("tests/**/*_test.*")],
+        "tests": [file.name for file in ROOT.glob("tests/**/*_test.*")],
     }
-    promises = {title: text for title, text in sections(GUARANTEES).items() if title not in ("Guarantees", "Assumptions")}
-    assert promises
-    for title, text in promises.items():
-        proofs = re.findall(r"^> (\w+): (`.*)", text, re.M)
-        assert proofs and len(proofs) == text.count("\n>"), "'%s' lacks a proof, or has a malformed one" % title
-        for kind, names in proofs:
-            missing = set(re.findall(r"`(.*?)`", names)) - set(known[kind])
-            assert not missing, "%s of '%s' do not exist: %s" % (kind, title, sorted(missing))
+    head, *rows = [row.split("|") for row in re.findall(r"^\| (.*)\|$", (ROOT / "tests/guarantees.md").read_text(), re.M)]
+    promises = [title for title in sections(GUARANTEES) if title not in ("Guarantees", "Assumptions")]
+    assert promises and [row[0].strip() for row in rows] == promises, "each promise has one row, in the order of the page"
+    for promise, *cells in rows:
+        assert "".join(cells).strip(), "'%s' has no check" % promise.strip()
+        for kind, cell in zip(map(str.strip, head[1:]), cells, strict=True):
+            missing = set(re.findall(r"[^`, ]+", cell)) - set(known[kind])
+            assert not missing, "%s of '%s' do not exist: %s" % (kind, promise.strip(), sorted(missing))
 
 
 @pytest.mark.main_use
