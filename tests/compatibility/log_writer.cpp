@@ -29,9 +29,10 @@ public:
     return id;
   }
 
-  void close(uint64_t session) {
+  void close(uint64_t session, bool only_fences = false) {
     builder<schema::Request> request;
     request->setClose(session);
+    request->setOnlyFences(only_fences);
     requests_.push_back(request.finish());
   }
 
@@ -55,6 +56,7 @@ public:
     auto batch = pvalue->initValue();
     batch.setTime(start_ms + 1000 * static_cast<int64_t>(slot_++));
     version_.write(batch);
+    batch.setEra(0xe7a);
     hash_key{0x0706050403020100, 0x0f0e0d0c0b0a0908}.write(batch); // determines the order of SCAN
     auto list = batch.initRequests(static_cast<unsigned>(requests_.size()));
     for (unsigned i = 0; i < list.size(); ++i)
@@ -106,6 +108,9 @@ void add_sessions(log_writer& log) {
   auto silent = log.open(false);
   log.add(silent, [](auto& to) { to.command({"gateway|attempt", "0", "gateway|pop", "1", "brpop", "jobs", "0"}); });
   log.close(silent);
+  auto fenced = log.open(false);
+  log.close(fenced, true);
+  log.add(fenced, [](auto& to) { to.command({"set", "text", "late"}); });
 }
 
 } // namespace

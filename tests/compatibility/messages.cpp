@@ -209,7 +209,7 @@ void read_messages(fixture_directory& from) {
     from.results.push_back(fmt::format("protocol {} => supported", version));
   using namespace schema;
   describe_layouts<Promise, Truncation, SegmentStart, LogExtent, Identity, KnownNodes, KnownConfigurations, Incarnation,
-                   LastBackup, Crashes, ExportCheckpoint, Abstentions, StoredValue, SnapshotHead, SnapshotSessions,
+                   LastBackup, Crashes, ReleaseStart, ExportCheckpoint, Abstentions, StoredValue, SnapshotHead, SnapshotSessions,
                    SnapshotNotifications, SnapshotState, SnapshotEnd>(kinds.layouts);
   from.results.insert(from.results.end(), kinds.layouts.begin(), kinds.layouts.end());
 }
