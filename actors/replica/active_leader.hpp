@@ -24,6 +24,8 @@ public:
   const std::optional<ballot>& adopted() const { return adopted_; }
   std::optional<node_id> node() const { return adopted_ ? std::optional{adopted_->leader} : std::nullopt; }
   bool is_alive(time_point now) const { return adopted_ && heartbeat_at_ && now - *heartbeat_at_ < silence_limit_; }
+  /// An isolated leader is alive for its own node, but not fit.
+  bool is_fit(time_point now) const { return transit_bytes(now).has_value(); }
   /// Returns `Heartbeat.transitBytes`, or `nullopt` if the leader is silent or unfit.
   std::optional<uint64_t> transit_bytes(time_point now) const { return is_alive(now) ? transit_bytes_ : std::nullopt; }
   /// Returns the ballot of the latest fit heartbeat, or `nullopt` if none has arrived after `start`.

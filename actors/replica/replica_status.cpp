@@ -15,8 +15,8 @@ message<schema::RoleStatus> replica::status() const {
   auto lacks_hash_key = state.machine.traits().hashing && state.version.is_set() && !state.key_for_hashes.is_set();
   auto proven = reads_.local().proven();
   auto age = std::chrono::ceil<std::chrono::milliseconds>(environment_->boot_clock() - proven.value_or(started_at_));
-  // A replica without a leader cannot know whether the others have passed it.
-  auto unknown_lag = leader_.is_alive(clock().now()) ? decltype(age){0} : std::min<decltype(age)>(age, std::chrono::minutes{1});
+  // A replica without a fit leader cannot know whether the others have passed it.
+  auto unknown_lag = leader_.is_fit(clock().now()) ? decltype(age){0} : std::min<decltype(age)>(age, std::chrono::minutes{1});
   all.gauge("slot_in", proposer_.slot_in(), "The next slot for a proposal")
     .gauge("slot_out", slot_out(), "All lower slots are performed")
     .gauge("missing slots", is_loading() ? 0 : gap().missing(), "Slots that are known to be decided and are not performed")

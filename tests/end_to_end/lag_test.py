@@ -88,14 +88,18 @@ def test_a_short_loss_of_all_packets_disconnects_no_client(hosts):
     assert hosts.logged("disconnects its clients") == 0
 
 
-def test_the_metrics_of_an_isolated_node_show_its_age(hosts):
+@pytest.mark.parametrize("leads", [False, True])
+def test_the_metrics_of_an_isolated_node_show_its_age(hosts, leads):
+    leader = hosts.leader()
+    node = next(name for name in HOSTS if (name == leader) == leads)
+
     def seconds(name):
-        return next(float(line.split()[-1]) for line in page(hosts, "c", "metrics").splitlines() if line.startswith(name))
+        return next(float(line.split()[-1]) for line in page(hosts, node, "metrics").splitlines() if line.startswith(name))
 
     names = ["synod_replica_lag_seconds", "synod_replica_local_read_age_seconds"]
-    hosts.cut("c")
+    hosts.cut(node)
     wait_until(lambda: min(map(seconds, names)) >= 3, "both metrics grow", PATIENCE)
-    hosts.heal("c")
+    hosts.heal(node)
     wait_until(lambda: max(map(seconds, names)) < 1, "both metrics fall", PATIENCE)
 
 
