@@ -80,7 +80,7 @@ def test_a_failure_ends_the_records():
     assert "add --view or --export=" in found, "the report does not mention the web UI: %s" % found
     options = re.search(r"To repeat it: +synod-sim (.*)", found)[1].split()
     last = export("--run", "forgets-ballot", *options, program="find-mutants", status=1)["frames"][-1]
-    assert last["kind"] == "broken" and last["text"].startswith("A1: "), "the last frame: %s" % last
+    assert last["kind"] == "broken" and last["check"] == "A1", "the last frame: %s" % last
 
 
 def test_bad_options_are_refused():

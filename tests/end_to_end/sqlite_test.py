@@ -489,7 +489,7 @@ def test_sqlite_changes_its_version_only_on_all_nodes(ledger):
     ledger.start("c")
     wait_for_health(ledger)
     ledger.must("release-engine")
-    wait_until(lambda: "raise-version" in ledger.problems().get("engine-released", ""), "the status reports the refusal")
+    wait_until(lambda: "raise the version" in ledger.problems().get("engine-released", ""), "the status reports the refusal")
     ledger.must("compare-states")
     for node in "abc":
         restart(node)
@@ -527,7 +527,7 @@ def test_the_ordinary_programs_remove_a_command_that_crashes_or_hangs(serving, c
     if not is_known_kind:
         hidden = cluster.database("a") + ".other"
         os.rename(cluster.database("a"), hidden)
-        assert "--export-state" in cluster.ctl("restore", cluster.data("a"), cluster.dir + "/new", program=PLAIN_CTL).stderr
+        assert "option export-state" in cluster.ctl("restore", cluster.data("a"), cluster.dir + "/new", program=PLAIN_CTL).stderr
         os.rename(hidden, cluster.database("a"))
         subprocess.run([*cluster.node_command("a"), "--export-state"], check=True, timeout=60)
         os.rename(cluster.database("a"), hidden)
