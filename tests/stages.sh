@@ -185,14 +185,14 @@ stage_tsan() {
 }
 
 # Each part first runs the checks without any edit, so a part has several source mutants.
-# The hash of the inputs chooses the tenth, so a resumed search has the same parts.
+# The hash of the inputs chooses the tenth, so a resumed search has the same parts. Another SYNOD_SINCE gives other parts.
 stage_source-mutants() {
   local since all names first status=0
   since="${SYNOD_SINCE:-$(sed '/^#/d' tests/compatibility/latest-release.txt)}"
   # shellcheck disable=SC2154 # tests/run sets the record.
   all="$(tests/tools/source-mutants --list --since="$since" --tenth="$record")" && mapfile -t names <<<"$all" || return
   for ((first = 0; first < ${#names[@]}; first += 10)); do
-    part "from-${names[first]}" tests/tools/source-mutants "${names[@]:first:10}" || status=1
+    part "from-${names[first]}-$(cksum <<<"${names[*]:first:10}" | cut -d ' ' -f 1)" tests/tools/source-mutants "${names[@]:first:10}" || status=1
   done
   return $status
 }
