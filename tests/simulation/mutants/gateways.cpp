@@ -170,7 +170,7 @@ std::vector<mutant> wrong_gateways() {
     {"keeps-connections", "a gateway keeps its connections when it replaces a closed session", "late commands",
      gateway_variant<keeps_connections>},
     {"moves-clients-early", "a gateway announces another master while the old one has a session", "scenario",
-     gateway_variant<sees_no_sessions>, nullptr, nullptr, "master-loses-all-connections"},
+     gateway_variant<sees_no_sessions>, nullptr, nullptr, "master-is-suspended"},
     {"never-wakes", "a gateway ignores the notifications for its waiters", "liveness",
      gateway_variant<misses_notifications<'r', 1>>},
     {"skips-messages", "a gateway skips messages without disconnecting their subscribers", "subscription",
