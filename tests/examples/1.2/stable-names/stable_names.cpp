@@ -213,12 +213,10 @@ void use_event(const synod::paxos_event& event) {
 }
 
 class watcher : public synod::role<> {
-public:
-  behavior_type make_behavior() override {
+  void on_start() override {
     use_keys(group());
     is<size_t>(max_waiting_events);
     observe({synod::paxos_event::decided}, use_event);
-    return role::make_behavior();
   }
 };
 
