@@ -170,7 +170,7 @@ def test_an_endless_write_needs_a_restore_if_a_host_went_down(shop):
     assert [shop.terminate(node) for node in "abc"] == [0] * 3
     sources = [shutil.move(shop.data(node), shop.dir + "/old-" + node) for node in "abc"]
     shop.write_config(shop.config, "a")
-    assert option in shop.ctl("restore", *sources, shop.dir + "/unused").stderr
+    assert option.removeprefix("--") in shop.ctl("restore", *sources, shop.dir + "/unused").stderr
     assert "FAILS: " in shop.must("restore", option, *sources, shop.data("a"))
     shop.start("a")
     shop.wait_for_service("a", 60)
