@@ -50,7 +50,7 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_FLAGS MATCHES -fsanitize)
   # Otherwise a program that needs one function of a group of sources contains most of the library.
-  add_compile_options(-ffunction-sections)
+  add_compile_options(-ffunction-sections -fdata-sections)
   add_link_options(LINKER:--gc-sections)
 endif()
 if(SYNOD_HARDENING)
