@@ -23,7 +23,7 @@ struct search_tables {
     REQUIRE(subject.apply(run_with_text{"INSERT INTO texts VALUES(?)", start}) == "1");
   }
 
-  sql_machine subject;
+  sql_machine subject{{.max_query_time = std::chrono::hours{1}}}; // No result here may depend on the speed of the CPU.
 };
 
 const std::string counting = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) ";
