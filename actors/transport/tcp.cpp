@@ -204,8 +204,8 @@ void acknowledge_now(int socket) {
   ::setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
-caf::expected<std::vector<endpoint>> resolve(const endpoint& where) {
-  auto all = addresses_of(where, 0);
+caf::expected<std::vector<endpoint>> resolve(const endpoint& where, std::chrono::milliseconds limit) {
+  auto all = addresses_within(where, limit);
   if (!all)
     return all.error();
   std::vector<endpoint> found;

@@ -67,8 +67,8 @@ void limit_unsent(int socket, int bytes);
 /// Acknowledges the received bytes now, instead of with the next reply.
 void acknowledge_now(int socket);
 
-/// Returns each numeric address of the host, with the port. Blocks while the name server does not answer.
-caf::expected<std::vector<endpoint>> resolve(const endpoint& where);
+/// Returns each numeric address of the host, with the port. Waits at most `limit` for the name server.
+caf::expected<std::vector<endpoint>> resolve(const endpoint& where, std::chrono::milliseconds limit);
 
 /// A caller that repeats its attempts can limit the wait for the name server.
 enum class name_lookup : uint8_t { patient, limited };

@@ -15,7 +15,7 @@ import pytest
 
 from authority import Authority
 from cluster import BIN, Load, free_ports, wait_until, write_private
-from isolation import own_mounts, run
+from isolation import own_mounts, own_network, run
 
 FOREVER = "?max-age-ms=1000000"
 SECRET = 'a secret with "quotes"'
@@ -328,3 +328,17 @@ def test_a_bootstrap_needs_an_answer_from_each_address_of_a_seed(scratch):
         assert status != 200 and "a cluster may exist there: 127.0.0.2" in text, text
         hosts.write_text("127.0.0.1 seeds.test\n::1 seeds.test\n")  # The node does not listen on IPv6.
         servers.operate("a", "POST", "/bootstrap")
+
+
+@pytest.mark.long
+@pytest.mark.skipif(os.geteuid() != 0, reason="namespaces need root")
+def test_a_bootstrap_does_not_wait_for_a_silent_name_server(scratch):
+    resolver = pathlib.Path(scratch, "resolv.conf")
+    resolver.write_text("nameserver 127.0.0.1\noptions timeout:30 attempts:5\n")
+    with own_network(), own_mounts(), socket.socket(type=socket.SOCK_DGRAM) as name_server:
+        name_server.bind(("127.0.0.1", 53))
+        run("mount", "--bind", str(resolver), "/etc/resolv.conf")
+        servers = Servers(scratch)
+        servers.start("a", "--seed=seeds.test:7101")
+        status, text, _ = servers.ask("a", "admin", "POST", "/bootstrap")
+        assert status != 200 and "the name server does not answer for seeds.test" in text, text

@@ -84,7 +84,7 @@ std::optional<goal_result> check_seed(caf::scoped_actor& self, const cluster& fi
     return goal_result{goal_result::late,
                        fmt::format("{} does not answer, so a cluster may exist there: {}", label_of({}, seed), why)};
   };
-  auto addresses = resolve(seed);
+  auto addresses = resolve(seed, reply_timeout);
   if (!addresses)
     return doubt(synod::text_of(addresses.error()));
   std::map<bool, std::string> silent; // by whether the address is one of IPv6

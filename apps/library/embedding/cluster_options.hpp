@@ -35,7 +35,8 @@ struct cluster_options {
   std::vector<std::string> secrets{};
   std::string settings{}; ///< any other keys and tables of the cluster file, in TOML
   /// Up to 64 further addresses, as HOST:PORT, at which any member may answer. A host name may resolve to several nodes,
-  /// including this one; a bootstrap needs an answer from each. With groups, each is the address of group 0.
+  /// including this one; a bootstrap needs an answer from all its addresses of one version of IP. With groups, each seed is the
+  /// address of group 0.
   std::vector<std::string> seeds{};
   std::optional<node_certificates> node_tls{}; ///< instead of `secrets`, or in addition to them
 };
