@@ -149,7 +149,7 @@ void write_elements(result_writer& out, const T& all, size_t depth) {
 
 template <class T>
 void write_result(result_writer& out, const T& value, [[maybe_unused]] size_t depth) {
-  if constexpr (is_opaque<T>) {
+  if constexpr (is_opaque<T>) { // NOLINT(bugprone-branch-clone): the depth, which is no constant, concerns only arrays.
     out.text(encoding::to_argument(value, false));
   } else if constexpr (is_bytes<T>) {
     out.text({reinterpret_cast<const char*>(value.data()), value.size()});

@@ -45,7 +45,7 @@ std::vector<schema_entry> dumped_entries(const connection& from);
 /// Returns a dump of the file's last commit. It has a connection of its own, so commands can continue. The WAL cannot be reused
 /// meanwhile, so it grows. Calls `on_failure` before it throws a `native_error`, and the first call has the cause.
 std::unique_ptr<snapshot_source>
-export_file(const std::filesystem::path& file, file_system::fault_handler on_failure = [](auto) {});
+export_file(const std::filesystem::path& file, file_system::fault_handler on_failure = [](const auto&) {});
 
 /// Fills a database from the chunks of a `dump_reader`, and syncs it. The file has no journal meanwhile, so the caller must
 /// discard it after an error or a crash. Throws `native_error`, `sql_error`, `decode_error`, or the exception of a user's

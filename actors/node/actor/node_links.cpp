@@ -490,7 +490,7 @@ void node_links::store_identities(std::function<void()> then, std::function<void
     if (is_new)
       repeat_hellos();
   };
-  auto on_full = [this, otherwise] {
+  auto on_full = [this, otherwise = std::move(otherwise)] {
     submitted_revision_ = 0;
     events_.ignored("hello", "the disk is too full to store the peer's identity");
     otherwise();

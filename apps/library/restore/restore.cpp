@@ -73,17 +73,18 @@ bool is_written_by_restore(const std::string& name) {
 /// identity of a node that has only waited, or the files of an interrupted restore. The marker alone does not suffice, because
 /// it outlasts a kill at the very end, after which a node may have used the directory.
 std::vector<std::string> leftovers(disk& files, const fs::path& directory, std::vector<std::string> names) try {
-  const std::vector<std::string> nothing;
   if (std::ranges::contains(names, data_directory::identity_file)) {
     auto identity = value_or_throw(read_message<schema::Identity>(files, directory / data_directory::identity_file));
-    return identity->getClusterId() == 0 ? std::vector<std::string>{data_directory::identity_file} : nothing;
+    if (identity->getClusterId() != 0)
+      return {};
+    return {data_directory::identity_file};
   }
   if (!std::ranges::contains(names, marker_file))
-    return nothing;
+    return {};
   if (std::ranges::contains(names, data_directory::incarnation_file)) {
     auto starts = value_or_throw(read_message<schema::Incarnation>(files, directory / data_directory::incarnation_file));
     if (starts->getNumber() > 0)
-      return nothing;
+      return {};
   }
   std::erase_if(
     names, [](auto& name) { return !is_written_by_restore(name) || name == marker_file || name == restore_scratch_directory; });

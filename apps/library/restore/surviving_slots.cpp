@@ -142,6 +142,7 @@ void surviving_slots::for_each(const std::function<void(const surviving_slot&)>&
         bytes += value.where.bytes;
       }
     std::vector<std::vector<block_ptr>> records;
+    records.reserve(logs_.size());
     for (size_t log = 0; log < logs_.size(); ++log)
       records.push_back(value_or_throw(logs_[log].read(files_, positions[log])));
     for (std::vector<size_t> used(logs_.size()); next != end; ++next) {

@@ -103,7 +103,7 @@ std::vector<uint32_t> survey(redis_client& source, const std::string& info, std:
     print_warning("the source is one node of a Redis Cluster; import each of the other primaries too");
   report_data_outside_keys(source, info, report);
   std::vector<uint32_t> wanted;
-  for (auto [number, summary] : databases_in(info)) {
+  for (auto& [number, summary] : databases_in(info)) {
     if (only && number != *only) {
       print_warning("database " + std::to_string(number) + " has keys, but the URL names another database");
       continue;
