@@ -28,8 +28,10 @@ synod_unoptimized(unit-tests)
 synod_link_first(unit-tests ${simulator_libraries})
 target_link_options(unit-tests PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/own-symbols.map)
 set(timeout 900)
-if(CMAKE_CROSSCOMPILING_EMULATOR) # QEMU is slow, does not pass on the counters of TCP_INFO, and ignores MADV_DONTFORK.
+if(CMAKE_CROSSCOMPILING_EMULATOR OR CMAKE_CXX_FLAGS MATCHES -fsanitize=thread) # Both slow a test down several times.
   set(timeout 3600)
+endif()
+if(CMAKE_CROSSCOMPILING_EMULATOR) # QEMU does not pass on the counters of TCP_INFO, and ignores MADV_DONTFORK.
   set(not_emulated "--test-case-exclude=a host that acknowledges nothing*,only bytes that reached the peer*,a forked child cannot change a page")
 endif()
 # Five parts that can run in parallel.
