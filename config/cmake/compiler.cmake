@@ -5,7 +5,8 @@ block()
   set(minimum "${minimum_${CMAKE_CXX_COMPILER_ID}}")
   if(minimum AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS minimum)
     message(FATAL_ERROR "Synod needs GCC 16, or Clang 22 with the C++ library of GCC 16, but ${CMAKE_CXX_COMPILER} has version "
-      "${CMAKE_CXX_COMPILER_VERSION}. Synod's config/scripts/install-toolchain installs GCC 16. Then remove the build directory.")
+      "${CMAKE_CXX_COMPILER_VERSION}. Synod's config/scripts/install-toolchain installs GCC 16. Then remove the build directory. "
+      "Do not put /usr into CMAKE_PREFIX_PATH, because CMake then prefers the system's compiler.")
   endif()
 endblock()
 

@@ -27,8 +27,8 @@ install(TARGETS ${libraries} EXPORT synod
 install(DIRECTORY messages DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/synod FILES_MATCHING PATTERN *.capnp PATTERN old_capnp EXCLUDE)
 install(EXPORT synod NAMESPACE synod:: FILE synod-targets.cmake DESTINATION ${package_directory})
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/synod-config-version.cmake COMPATIBILITY SameMajorVersion)
-install(FILES config/cmake/synod-config.cmake config/cmake/synod-dependencies.cmake ${PROJECT_BINARY_DIR}/synod-config-version.cmake
-  DESTINATION ${package_directory})
+install(FILES config/cmake/synod-config.cmake config/cmake/compiler.cmake config/cmake/synod-dependencies.cmake
+  ${PROJECT_BINARY_DIR}/synod-config-version.cmake DESTINATION ${package_directory})
 file(RELATIVE_PATH prefix_from_pkgconfig ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
 cmake_path(GET SYNOD_caf_core_LIBRARY PARENT_PATH caf_directory)
 if(NOT SYNOD_CAPNP_COMPILES)
