@@ -1,7 +1,10 @@
 """The version of a cluster from an earlier release rises by itself. Its nodes have wall clocks that the cases move."""
 
+import datetime
 import pathlib
+import re
 import shutil
+import time
 
 import pytest
 
@@ -48,6 +51,12 @@ def is_raised(cluster):
     return in_use == newest
 
 
+def planned_time(cluster):
+    """Returns the time of the raise that `status` prints, in seconds since 1970, or 0."""
+    found = re.search(r"by itself at (.{16}) UTC", ctl(cluster, "status")[1])
+    return datetime.datetime.fromisoformat(found[1] + "Z").timestamp() if found else 0
+
+
 def await_text(cluster, text):
     wait_until(lambda: text in ctl(cluster, "status")[1], "status says: " + text, 60)
 
@@ -81,6 +90,24 @@ def test_the_option_holds_the_version(serving):
     assert not is_raised(cluster)
     change(cluster, "raise-version")
     assert is_raised(cluster)
+
+
+@pytest.mark.parametrize("stop", [Cluster.terminate, Cluster.kill])
+def test_the_day_begins_again_when_the_hold_ends(serving, stop):
+    cluster = serving(store("1.1.0", HOLD))
+    set_clocks(cluster, 25)
+    restart(cluster)
+    await_text(cluster, "has the option replica.hold-version")
+    cluster.extra = ""
+    cluster.write_config(cluster.config, cluster.layout)
+    for node in "ab":
+        stop(cluster, node)
+    start = time.time() + 25 * HOUR
+    cluster.start(*"ab")
+    cluster.wait_for_service()
+    wait_until(lambda: planned_time(cluster) > start + 23 * HOUR, "a plan for the next day", 60)
+    set_clocks(cluster, 50)
+    wait_until(lambda: is_raised(cluster), "the raise", 60)
 
 
 def test_a_script_near_its_limit_needs_an_operator_even_after_a_restart(serving):

@@ -173,8 +173,10 @@ void node_health::lead_if_preferred(schema::Health::Reader judged) {
 
 /// A failure is ignored, because the node must run on a full disk. Its next start then begins the day again.
 void node_health::store_release_start() {
-  options_.files->submit(disk::lane::background,
-                         raise_.start().store(*options_.files, options_.directory, options_.host->wall_clock_ms()), {});
+  // An operator must remove the option in order to go back. That must not raise the version at once, so a hold stores no time.
+  auto is_held = options_.file->options_of("replica").flag("hold-version");
+  auto until_ms = is_held ? raise_.start().time_ms : options_.host->wall_clock_ms();
+  options_.files->submit(disk::lane::background, raise_.start().store(*options_.files, options_.directory, until_ms), {});
 }
 
 automatic_raise::outlook node_health::raise_outlook(const change_context& node) const {
