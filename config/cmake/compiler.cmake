@@ -8,12 +8,12 @@ block()
       "${CMAKE_CXX_COMPILER_VERSION}. Synod's config/scripts/install-toolchain installs GCC 16. Then remove the build directory. "
       "Do not put /usr into CMAKE_PREFIX_PATH, because CMake then prefers the system's compiler.")
   endif()
-endblock()
 
-include(CheckSourceCompiles)
-check_source_compiles(CXX "#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 16);\nint main() {}" SYNOD_HAS_CURRENT_LIBRARY)
-if(NOT SYNOD_HAS_CURRENT_LIBRARY)
-  unset(SYNOD_HAS_CURRENT_LIBRARY CACHE) # The next run checks again.
-  message(FATAL_ERROR "Synod needs the C++ library of GCC 16, but ${CMAKE_CXX_COMPILER} uses another one. "
-    "Clang selects it with the option --gcc-install-dir=DIRECTORY, where DIRECTORY contains GCC's libgcc.a.")
-endif()
+  # A project that uses Synod may have chosen any standard and warnings, so this source needs neither C++11 nor an extension.
+  try_compile(has_current_library
+    SOURCE_FROM_CONTENT library.cpp "#include <version>\n#if _GLIBCXX_RELEASE < 16\n#error\n#endif\nint main() {}\n" NO_CACHE)
+  if(NOT has_current_library)
+    message(FATAL_ERROR "Synod needs the C++ library of GCC 16, but ${CMAKE_CXX_COMPILER} uses another one. "
+      "Clang selects it with the option --gcc-install-dir=DIRECTORY, where DIRECTORY contains GCC's libgcc.a.")
+  endif()
+endblock()
