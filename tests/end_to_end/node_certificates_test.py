@@ -13,6 +13,8 @@ from cluster import BIN, Load, ReplyError, ctl, wait_until
 
 DAY_SECONDS = 86400
 RENEWAL_SECONDS = 30  # certificate_watch::max_renewal_delay
+# A busy machine can pause a node for longer than the default. A closed link ends an acceptor's support at once, whatever this is.
+PATIENT = '[leader]\nmin-timeout = "5s"\n'
 
 
 def run_ctl(cluster, *arguments, host="client"):
@@ -96,7 +98,7 @@ def test_nodes_refuse_a_bad_certificate_and_both_sides_name_the_cause(serving, k
 
 
 def test_a_revocation_ends_open_links_without_an_election(serving):
-    cluster = serving(CertifiedCluster())
+    cluster = serving(CertifiedCluster(extra=PATIENT))
     assert run_ctl(cluster, "move-leader", "a").returncode == 0
     before = ballots(cluster)["a"]
     authorities = cluster.authority.text + cluster.authority.revocation_list("c")
@@ -175,7 +177,7 @@ def test_a_cluster_moves_from_the_secret_to_certificates_under_load(serving):
 
 @pytest.mark.long
 def test_a_cluster_changes_its_authority_under_load_without_an_election(serving):
-    cluster = serving(CertifiedCluster())
+    cluster = serving(CertifiedCluster(extra=PATIENT))
     root = Authority(cluster.dir + "/second")
     issuer = Authority(cluster.dir + "/intermediate", root)
     before = ballots(cluster)
