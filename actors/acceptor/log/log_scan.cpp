@@ -272,7 +272,9 @@ private:
       log_.torn = held_.empty() ? invalid_.value_or("") : held_.front().gap;
     }
     // A readable end proves that nothing follows, because a write starts only when the previous one is durable.
-    if (auto blocks = unreadable_in(rest); !blocks.empty() && (!log_.end_offset || !log_.torn.empty()))
+    // The mark describes all records in the segments before its own, so those segments cannot hide the end.
+    const damaged_range end{rest.after.segment < mark.segment ? record_position{mark.segment} : rest.after, rest.before};
+    if (auto blocks = unreadable_in(end); !blocks.empty() && (!log_.end_offset || !log_.torn.empty()))
       refuse_end(blocks.front());
     log_.last.lost = mark.lost;
     for (size_t i = 0; i < log_.damage.size(); ++i)

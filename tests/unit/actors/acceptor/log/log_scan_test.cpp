@@ -181,6 +181,28 @@ TEST_CASE("whichever block is unreadable at a start, the next start finds every 
   CHECK(doubted > 1);
 }
 
+TEST_CASE_FIXTURE(fixture, "an unreadable segment before that of the mark hides no end, even if no later record is intact") {
+  auto last = positions.back().segment;
+  on.damage(path_of(last), 0, simulation::simulated_disk::harm::zeroed_block);
+  on.refuse_reads(path_of(last - 1));
+  CHECK(!unreadable_log_end(*files, options));
+  {
+    const opened_log during{*files, options};
+    REQUIRE(during.log);
+    CHECK(during.log->lacks_unreadable_records());
+    CHECK(during.log->lost().max_slot == count);
+    during.log->append(record_kind::pvalue, numbered(count + 1));
+    REQUIRE(!during.log->settle());
+  }
+  on.end_outage();
+  const opened_log after{*files, options};
+  REQUIRE(after.log);
+  auto expected = numbers(1, std::ranges::count_if(positions, [&](auto& where) { return where.segment < last; }));
+  expected.push_back(count + 1);
+  CHECK(after.found == expected);
+  CHECK(after.log->lost().max_slot == count);
+}
+
 TEST_CASE_FIXTURE(fixture, "the segment of unreadable records stays until their slots are truncated") {
   on.refuse_reads(path_of(1));
   const opened_log opened{*files, options};
